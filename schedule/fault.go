@@ -9,7 +9,7 @@ const (
 	Loss      Fault = iota // a message disappears
 	Duplicate              // a message arrives again, perhaps much later
 	Straggler              // a message takes many times as long as others, and later ones overtake it
-	SlowLink               // one direction of one link is very slow for a while
+	SlowLink               // one direction of one link is very slow for a while, or a member gets no entries
 	Split                  // the members and clients are split into two halves without a connection
 	OneWay                 // some directions of some links are dead, the others work
 	Isolation              // one member is cut off

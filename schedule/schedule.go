@@ -25,6 +25,9 @@ type Schedule struct {
 	// Revocations says that the run draws whether it has revocations, maximum times, times of day and watchers. Older
 	// schedules lack this field.
 	Revocations bool `json:"revocations,omitempty"`
+	// Production says that the run draws whether it has the settings of a real lockd, which of the documented forms its
+	// calls take, and whether a slow link carries entries. Older schedules lack this field.
+	Production bool `json:"production,omitempty"`
 	// Operations limits how many locks some clients ask for while there are faults, by their names, such as "c4". The
 	// other clients have no limit.
 	Operations map[string]int `json:"operations,omitempty"`

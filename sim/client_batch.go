@@ -52,7 +52,7 @@ func (t *ticketClient) drawClaims() {
 // drawWaitLimit decides whether the servers end the ticket's waits. It draws from a stream of its own.
 func (t *ticketClient) drawWaitLimit() {
 	w := t.client.world
-	if t.WaitLimit = 0; t.batched && !t.Request.NoWait && !w.Healed() && w.judge.Model().Version >= lockfsm.WaitLimitVersion {
+	if t.WaitLimit = 0; t.batched && !t.Request.NoWait && !w.Healed() && w.hasWaitLimits() {
 		t.WaitLimit = draw.Pick(t.limitDraws, 0, 0, 0, millisecond, 30*millisecond, second)
 	}
 }
@@ -75,6 +75,10 @@ func (t *ticketClient) batch() (batch server.HoldBatch, senders []*ticketClient)
 			batch.Items, senders = append(batch.Items, other.item()), append(senders, other)
 		}
 	}
+	if w := t.client.world; t.Stage == oracle.Leaving && !w.Healed() && t.forms.oneIn(8) { // a spare that is never needed
+		spare := server.BatchItem{Hold: server.Hold{Name: "spare", TTL: w.knobs.ttlLow}}
+		batch.Items, senders = append(batch.Items, spare), append(senders, nil)
+	}
 	return batch, senders
 }
 
@@ -87,19 +91,20 @@ func (t *ticketClient) mayJoin(other *ticketClient) bool {
 func (t *ticketClient) item() server.BatchItem {
 	switch {
 	case t.Stage != oracle.Leaving:
-		item := server.BatchItem{Hold: t.Request, AtLeast: t.AtLeast, AtMost: t.AtMost, Shape: t.Claims[0].Shape, Names: t.Set}
+		item := server.BatchItem{Hold: t.drawHold(true), AtLeast: t.AtLeast, AtMost: t.AtMost, Shape: t.Claims[0].Shape, Names: t.Set}
 		if t.Set != nil {
 			item.Name = ""
 		}
 		if t.Stage == oracle.Waiting && t.Request.Ticket != 0 {
 			item.WaitLimit = t.WaitLimit
 		}
+		t.varyWait(&item)
 		return item
-	case t.AtLeast != 0 && t.Request.Token == 0:
+	case (t.AtLeast != 0 || t.cancels) && t.Request.Token == 0:
 		t.client.world.judge.CancelsTicket(t.Request.Ticket)
-		return server.BatchItem{Hold: server.Hold{Ticket: t.Request.Ticket}, Action: server.CancelTicket}
+		return t.drawEnd(server.CancelTicket)
 	}
-	return server.BatchItem{Hold: server.Hold{Ticket: t.Request.Ticket}, Action: server.ReleaseTicket}
+	return t.drawEnd(server.ReleaseTicket)
 }
 
 // drawBadItem draws an item that can never succeed.
@@ -147,7 +152,7 @@ func (t *ticketClient) ownAnswer(answer server.Answer) server.Answer {
 	case server.Holding:
 		return server.ItemAnswer{Holding: a}
 	case lockfsm.Result:
-		if a.Status == lockfsm.Unsupported && (t.AtLeast == 0 && t.AtMost == 0 && !t.isShaped() || t.Request.Ticket == 0) {
+		if a.Status == lockfsm.Unsupported && (t.AtLeast == 0 && t.AtMost == 0 && !t.isShaped() && !t.cancels || t.Request.Ticket == 0) {
 			t.batched, t.AtLeast, t.AtMost = false, 0, 0
 			t.dropShape()
 		}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 
 	"lockd/linearizability"
 	"lockd/lockfsm"
@@ -32,12 +33,15 @@ func (w *worker) checkFreshToken() {
 	if c.world.knobs.leaseReads == 0 || c.world.Healed() {
 		return
 	}
-	eager, member := c.leaseDraws.Chance(c.world.knobs.checksAtGrant), c.leaseDraws.Below(len(c.world.members))
+	eager, place := c.leaseDraws.Chance(c.world.knobs.checksAtGrant), c.leaseDraws.Below(len(c.world.members))
+	if resting := slices.IndexFunc(c.world.members, (*member).rests); resting >= 0 && c.world.config.drawsProduction() {
+		eager, place = true, resting
+	}
 	if stale := c.world.staleLeader(); stale != nil {
-		member = stale.place
+		place = stale.place
 	}
 	if eager {
-		c.checkToken(w.Name, w.Token, member)
+		c.checkToken(w.Name, w.Token, place)
 	}
 }
 

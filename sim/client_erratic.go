@@ -17,6 +17,7 @@ import (
 type erratic struct {
 	world    *world
 	draws    draw.Draws
+	forms    forms
 	sequence [erraticSessions]lockfsm.Sequence // about how far each session has counted
 	last     server.Request
 }
@@ -31,7 +32,7 @@ var erraticLocks = []string{"erratic/a", "erratic/a", "erratic/b", "erratic/c"}
 
 func (w *world) startErratic() {
 	if w.knobs.erratic != 0 {
-		e := &erratic{world: w, draws: draw.New(w.config.Seed, "erratic")}
+		e := &erratic{world: w, draws: draw.New(w.config.Seed, "erratic"), forms: w.newForms("erratic", 0)}
 		e.rest()
 	}
 }
@@ -115,12 +116,16 @@ func (e *erratic) drawBatch(hold server.Hold) server.HoldBatch {
 
 func (e *erratic) drawAcquire(request lockfsm.Request, name string) lockfsm.Acquire {
 	d := e.draws
-	return lockfsm.Acquire{
+	acquire := lockfsm.Acquire{
 		Request: request, Name: name, Value: draw.Pick(d, nil, nil, []byte("value")),
 		Wait:    draw.Pick(d, lockfsm.NoWait, lockfsm.Forever, lockfsm.Forever, 1, 50*millisecond, second),
 		AtLeast: draw.Pick[time.Duration](d, 0, 0, 0, 50*millisecond, second),
 		Shape:   e.world.knobs.drawShape(d, name),
 	}
+	if e.forms.oneIn(3) && acquire.Wait == lockfsm.Forever && request.Sequence != 0 && e.world.hasWaitLimits() {
+		acquire.WaitLimit = draw.Pick(e.forms.Draws, millisecond, second)
+	}
+	return acquire
 }
 
 // drawRelease draws a release of one of its locks, mostly with the right name and token.

@@ -18,12 +18,13 @@ type script struct {
 	world   *world
 	number  int
 	draws   draw.Draws
+	forms   forms
 	session lockfsm.SessionID
 }
 
 func (w *world) startScripts() {
 	for number := range w.knobs.scripts {
-		s := &script{world: w, number: number, draws: draw.New(w.config.Seed, "scripts", number)}
+		s := &script{world: w, number: number, draws: draw.New(w.config.Seed, "scripts", number), forms: w.newForms("scripts", number)}
 		s.rest()
 	}
 }
@@ -48,6 +49,9 @@ func (s *script) call(request server.Request, o linearizability.Operation, done 
 func (s *script) open() {
 	w := s.world
 	open := lockfsm.Open{TTL: s.draws.Between(2*second, 4*second), Owner: fmt.Sprint("script ", s.number+1)}
+	if s.forms.oneIn(4) {
+		open.Owner = ""
+	}
 	s.call(open, linearizability.Operation{Kind: linearizability.Open, TTL: open.TTL}, func(answer server.Answer, operation int) {
 		result, _ := answer.(lockfsm.Result)
 		if result.Status != lockfsm.OK {
@@ -100,7 +104,11 @@ func (s *script) acquired(acquire lockfsm.Acquire, answer server.Answer, operati
 
 func (s *script) release(held oracle.Claim) {
 	o := held.AddTo(linearizability.Operation{Kind: linearizability.Release})
-	s.call(lockfsm.Release{Name: held.Name, Token: held.Token, Place: held.PlaceInCalls()}, o, func(answer server.Answer, operation int) {
+	release := lockfsm.Release{Name: held.Name, Token: held.Token, Place: held.PlaceInCalls()}
+	if s.forms.oneIn(2) {
+		release.Session = s.session
+	}
+	s.call(release, o, func(answer server.Answer, operation int) {
 		if result, _ := answer.(lockfsm.Result); result.Status == lockfsm.OK {
 			s.world.recordReturn(operation, linearizability.Done)
 		}

@@ -26,11 +26,13 @@ type ticketClient struct {
 	index      int // among those of its client
 	draws      draw.Draws
 	limitDraws draw.Draws
+	forms      forms
 	turn       uint64 // counts its calls and planned steps: only the latest counts
 	probed     bool
 	lateRounds lateRounds
 
 	batched  bool          // it calls by HoldBatch (client_batch.go), and only then has a minimum or maximum time
+	cancels  bool          // it gives up a wait by CancelTicket even without a minimum time
 	spare    bool          // it is idle, and has a ticket for its next lock
 	leaveAt  time.Duration // true time at which it gives up its wait, or gives the lock back
 	sent     sentHold
@@ -55,6 +57,7 @@ func (c *client) startTickets() {
 		place := index*w.config.Clients + c.place
 		t := &ticketClient{
 			client: c, index: index, draws: draw.New(w.config.Seed, "tickets", place), limitDraws: draw.New(w.config.Seed, "wait limits", place),
+			forms: w.newForms("tickets", place),
 		}
 		t.Member = c.place % w.config.Members
 		c.tickets, c.Tickets = append(c.tickets, t), append(c.Tickets, &t.Ticket)
@@ -112,6 +115,7 @@ func (t *ticketClient) act() {
 		t.drawBatching()
 		t.drawClaims()
 		t.drawValue()
+		t.drawTicketForm()
 	case over, t.Stage == oracle.Holding && !t.Believes():
 		t.Stage = oracle.Leaving
 	}
@@ -149,8 +153,8 @@ func (t *ticketClient) drawValue() {
 }
 
 func (t *ticketClient) send() {
-	request, senders := server.Request(t.Request), []*ticketClient{t}
-	if t.batched {
+	request, senders := server.Request(t.drawHold(false)), []*ticketClient{t}
+	if t.batched && !t.callsAlone() {
 		request, senders = t.batch()
 	} else if t.Stage == oracle.Leaving {
 		request = server.Unhold{Ticket: t.Request.Ticket}
@@ -247,6 +251,8 @@ func (t *ticketClient) follow(answer server.ItemAnswer) {
 	case answer.State == server.HoldLost && t.Set != nil:
 		w.hit(probe.SetLost)
 		t.Stage = oracle.Leaving // its other locks stay held until then
+	case answer.State == server.HoldLost && t.forms.oneIn(2):
+		t.Stage = oracle.Leaving
 	case answer.State == server.HoldLost:
 		w.Tell("client %d has lost ticket %d", t.client.place+1, t.Request.Ticket)
 		t.reset() // and leaves the ticket to late duplicates

@@ -36,6 +36,8 @@ type Config struct {
 	// Cancel, when not nil, is called before each event with its true time. If it returns true, the run ends as
 	// Unknown, by Cancelled. With History, the history so far is checked first.
 	Cancel func(at time.Duration) bool
+
+	withoutProduction bool // the run comes before one whose schedule lacks Production
 }
 
 // Cancelled stands in Report.Oracle of a run that Config.Cancel has ended.

@@ -15,11 +15,25 @@ func (n *nemesis) slowLink(a *attack) bool {
 	}
 	a.recordMember()
 	a.recordDuration()
-	if n.delayLeader(a) {
+	if n.delayLeader(a) || n.starve(a, w.members[to]) {
 		return true
 	}
 	w.TellFault("messages from server %d to server %d are slow for %v", a.member.id, to+1, a.lasts)
 	w.Network.SlowPeer(a.member.place, to, w.Now()+a.lasts)
+	return true
+}
+
+// starve sometimes lets a member hear heartbeats and get no entries, as on a path that drops large packets. It knows
+// its leader and looks healthy, while its state gets older.
+func (n *nemesis) starve(a *attack, m *member) bool {
+	w := n.world
+	if !w.config.drawsProduction() || !a.draws.Chance(draw.Million/3) {
+		return false
+	}
+	w.TellFault("no entries or snapshots reach server %d for %v", m.id, a.lasts)
+	for from := range w.members {
+		w.Network.NarrowPeer(from, m.place, w.Now()+a.lasts)
+	}
 	return true
 }
 

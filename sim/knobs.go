@@ -33,6 +33,7 @@ type knobs struct {
 	appendBytes         int
 	inflight            int
 	leastBytes          int // that may always be in flight to a follower
+	mostBytes           int // that may ever be
 	chunkBytes          int
 	keepBytes           int
 	restDelay           time.Duration
@@ -79,6 +80,7 @@ type knobs struct {
 	bulk          bool // the first client holds more locks than its request window has numbers (client_bulk.go)
 	aimsRot       bool // bit rot hits what a member needs, which then restarts (fault_disk.go)
 	collects      bool // followers may collect committed entries, because nobody observes them
+	wallClocks    bool // members are told the time of day
 	retunes       bool // members restart with other election timeouts
 
 	hoards          bool  // a client runs into the limits (client_hoarder.go)
@@ -89,7 +91,7 @@ type knobs struct {
 // drawKnobs draws what the profile leaves open.
 func drawKnobs(c Config) knobs {
 	d := draw.New(c.Seed, "knobs")
-	var k knobs
+	k := knobs{mostBytes: 1 << 20}
 	k.drawFaults(d)
 	k.drawServers(d)
 	k.drawNetwork(d)
@@ -114,6 +116,7 @@ func drawKnobs(c Config) knobs {
 	k.batches = k.tickets && k.varied && draw.New(c.Seed, "batches").Chance(2*draw.Million/3)
 	k.drawShaping(c)
 	k.drawBatching(c)
+	k.drawProduction(c)
 	return k
 }
 
@@ -204,8 +207,8 @@ func (k *knobs) drawCopying(c Config) {
 	}
 }
 
-// drawBatching lets followers collect entries, and rest between Appends, in half of the runs of some profiles. In the
-// others, the oracles see each entry replicated and applied as early as it can be.
+// drawBatching lets followers collect entries, and rest between Appends, in half of the runs of some profiles, beside
+// those of drawProduction. In the others, the oracles see each entry replicated and applied as early as it can be.
 func (k *knobs) drawBatching(c Config) {
 	switch c.Profile {
 	case Swarm, Revocations, Access, Shapes, Versions, CatchUp:
@@ -322,7 +325,7 @@ func (k *knobs) raft(id raft.ID, incarnation uint64, election time.Duration, sou
 	return raft.Config{
 		ID: id, Incarnation: incarnation, ElectionTimeout: election, MaxElectionTimeout: k.longest, MeasureInterval: k.measure,
 		Heartbeat: k.heartbeat, Drift: k.drift, Random: source, Budget: k.budgetOf(id),
-		MaxAppendBytes: k.appendBytes, MaxInflight: k.inflight, MaxInflightBytes: 1 << 20, MinInflightBytes: k.leastBytes,
+		MaxAppendBytes: k.appendBytes, MaxInflight: k.inflight, MaxInflightBytes: k.mostBytes, MinInflightBytes: k.leastBytes,
 		MaxUncommittedBytes: k.uncommittedBytes, ChunkBytes: k.chunkBytes, KeepBytes: k.keepBytes, ChunkPause: k.chunkPause,
 		RestDelay: k.restDelay,
 	}

@@ -29,6 +29,7 @@ func (k *knobs) drawOversight(c Config) {
 	if !d.Chance(overseenShares[c.Profile]) || c.Schedule != nil && !c.Schedule.Revocations {
 		return
 	}
+	k.wallClocks = true
 	k.revokes = draw.Pick(d, 500*millisecond, 2*second, 5*second)
 	k.maximums = draw.Pick(d, 0, 20_000, 200_000)
 	k.oldClients = draw.Pick(d, 0, 300_000, 700_000)

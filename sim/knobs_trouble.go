@@ -47,8 +47,8 @@ func (k *knobs) damageDisks(d draw.Draws) {
 	k.SegmentBytes = 8 << 10
 }
 
-// useProduction sets the defaults of a real lockd, and a steady load: some twenty-five grants a second while nothing is
-// wrong, half of them of locks that all clients want.
+// useProduction sets the timeouts and message sizes of a real lockd, and a steady load: some twenty-five grants a
+// second while nothing is wrong, half of them of locks that all clients want.
 func (k *knobs) useProduction() {
 	k.election, k.heartbeat = 300*millisecond, 50*millisecond
 	k.appendBytes, k.inflight, k.chunkBytes, k.calls = 1<<20, 256, 256<<10, 100_000

@@ -27,8 +27,9 @@ type member struct {
 	strikeSite, muteSite, trapSite environment.Site
 	garbleSites                    garbleSites
 
-	core        bool // in the majority that heals
-	staysBroken bool // after the healing
+	core        bool       // in the majority that heals
+	staysBroken bool       // after the healing
+	sentThrough raft.Index // where the last Append for it has ended
 	program
 
 	// Of the present process. A member that is down has a nil server.
@@ -163,6 +164,12 @@ func (m *member) Troubled() bool { return m.supports < lockfsm.Newest }
 func (m *member) Encode(envelope raft.Envelope) environment.Message {
 	message := environment.Message{Number: uint64(m.server.Machine().Version()), SenderIncarnation: envelope.Incarnation}
 	to := m.world.members[envelope.To-1]
+	switch sent := envelope.Message.(type) {
+	case *raft.Append:
+		message.Large, to.sentThrough = len(sent.Entries) > 0, sent.PrevIndex+raft.Index(len(sent.Entries))
+	case *raft.Chunk:
+		message.Large = len(sent.Data) > 0
+	}
 	if answer, is := envelope.Message.(*raft.Appended); is && answer.Version != uint8(m.supports) {
 		m.world.fail(oracle.Status, "server %d supports version %d, and tells its leader of version %d", m.id, m.supports, answer.Version)
 	}

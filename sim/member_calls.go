@@ -107,7 +107,7 @@ func (m *member) receiveCalls(e environment.Event) {
 		if e.Duplicate && c.ID != 0 {
 			m.world.CountObserved(schedule.ClientGhost)
 		}
-		m.noteLeaseRead(c.Request)
+		m.noteRead(c.Request)
 		from := &caller{client: e.From, generation: uint32(e.Number), id: c.ID}
 		m.submit(&call{request: c.Request, caller: from, traced: sendingOfCall(e, len(calls)-1-i)})
 	}
@@ -197,12 +197,22 @@ func (m *member) addReply(c *call, answer server.Answer) {
 	}
 }
 
-// noteLeaseRead counts a read that a leader can answer by its lease.
-func (m *member) noteLeaseRead(request server.Request) {
+// noteRead counts a read that a leader can answer by its lease, or that comes to a resting follower.
+func (m *member) noteRead(request server.Request) {
 	check, checks := request.(server.Check)
 	if node := m.server.Node(); checks && check.Lease && node.Role() == raft.Leader && len(m.world.members) > 1 && node.Leased(m.Now()) {
 		m.world.hit(probe.ReadByLease)
 	}
+	if checks && m.rests() {
+		m.world.hit(probe.ReadWhileResting)
+	}
+}
+
+// rests reports whether the leader holds a committed entry back from a follower that has all it was sent.
+func (m *member) rests() bool {
+	leader, own := m.world.leader(), m.Status()
+	return m.world.knobs.restDelay > 0 && leader != nil && leader != m && m.Running() && own.Leader == leader.id &&
+		own.Last == m.sentThrough && own.Last < leader.Status().Commit
 }
 
 // noteFollowerRead counts a read that a follower answers.

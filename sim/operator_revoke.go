@@ -23,7 +23,7 @@ type revoker struct {
 	stuck map[oracle.GrantID]bool // the holders of these grants keep their locks for longer than a lease
 }
 
-// startOversight starts the revoker, the watchers and the members' wall clocks, if the run has them.
+// startOversight starts the revoker and the watchers, if the run has them.
 func (w *world) startOversight() {
 	if !w.knobs.isOverseen() {
 		return
@@ -31,7 +31,6 @@ func (w *world) startOversight() {
 	w.revoker = revoker{world: w, draws: draw.New(w.config.Seed, "revoker"), stuck: map[oracle.GrantID]bool{}}
 	w.revoker.rest()
 	w.startWatchers()
-	w.startWallClocks()
 }
 
 func (r *revoker) rest() {

@@ -15,7 +15,7 @@ func asSchedule(config Config, strikes []schedule.Strike) Config {
 	config.Record = false
 	config.Schedule = &schedule.Schedule{Seed: config.Seed, Profile: config.Profile, Nodes: config.Members, Clients: config.Clients,
 		Duration: schedule.Duration(config.Duration), Measured: true, Waits: true, Minimums: true, Direct: true, Varied: true,
-		Revocations: true, Faults: strikes}
+		Revocations: true, Production: true, Faults: strikes}
 	return config
 }
 

@@ -14,6 +14,7 @@ type watcher struct {
 	world  *world
 	number int
 	draws  draw.Draws
+	forms  forms
 	member *member
 	turn   uint64 // counts its calls: only the latest counts
 	next   server.Watch
@@ -29,7 +30,7 @@ type bookmark struct {
 
 func (w *world) startWatchers() {
 	for number := range w.knobs.watchers {
-		r := &watcher{world: w, number: number, draws: draw.New(w.config.Seed, "watchers", number)}
+		r := &watcher{world: w, number: number, draws: draw.New(w.config.Seed, "watchers", number), forms: w.newForms("watchers", number)}
 		r.begin()
 		r.move()
 		r.rest()
@@ -116,11 +117,26 @@ func (r *watcher) answered(turn uint64, answer server.Answer) {
 	}
 	if watched, is := answer.(server.Watched); is {
 		r.world.judge.CheckWatched(r.member, r.next, watched, &r.copied)
-		r.next = watched.Next
+		r.next = r.drawNext(watched)
 	} else {
 		r.move()
 	}
 	r.rest()
+}
+
+// drawNext returns the call after an answer. Some are those of a new stream, whose reader has kept only the cursor
+// after its last event, or none if the present state was cut off.
+func (r *watcher) drawNext(watched server.Watched) server.Watch {
+	if !r.forms.oneIn(10) {
+		return watched.Next
+	}
+	next := server.Watch{Prefix: r.next.Prefix, Limit: r.next.Limit, From: watched.Next.From}
+	if watched.Next.Listing {
+		next.From = server.Cursor{}
+	} else if n := len(watched.Events); n > 0 && !watched.Synced {
+		next.From.Revision, next.From.Index = watched.Events[n-1].Revision, watched.Events[n-1].Index+1
+	}
+	return next
 }
 
 func (r *watcher) askHistory(m *member) {

@@ -202,6 +202,9 @@ func (w *world) begin() {
 	w.startScripts()
 	w.startErratic()
 	w.startOversight()
+	if w.knobs.wallClocks {
+		w.startWallClocks()
+	}
 	w.startIntruder()
 	if w.orchestrator != nil {
 		w.orchestrator.start()

@@ -3,7 +3,9 @@ package sim
 import (
 	"time"
 
+	"lockd/internal/harness/production"
 	"lockd/internal/harness/trace"
+	"lockd/raft"
 	"lockd/sim/internal/bare"
 	"lockd/sim/internal/conduct"
 	"lockd/sim/internal/consensus"
@@ -16,6 +18,10 @@ import (
 func runBare(config Config) (report Report) {
 	var hits probe.Hits
 	log := trace.New(config.Trace, config.Tell)
+	var settings *raft.Config
+	if config.drawsProduction() {
+		settings = new(production.Settings().Raft)
+	}
 	w := bare.New(bare.Config{
 		Environment: environment.Config{
 			Seed: config.Seed, Members: config.Members, Record: config.Record, Trace: config.Tell, Log: log,
@@ -25,7 +31,7 @@ func runBare(config Config) (report Report) {
 				}
 			},
 		},
-		Duration: config.Duration, Schedule: config.Schedule,
+		Duration: config.Duration, Schedule: config.Schedule, Production: settings,
 		Violated: func(name, message string) {
 			if oracle.Name(config.Judge).Selects(oracle.Name(name)) {
 				oracle.Fail(oracle.Name(name), "%s", message)

@@ -18,6 +18,7 @@ func TestARunOfBareNodesIsReproducedByItsSchedule(t *testing.T) {
 		require.Equal(t, Pass, drawn.Verdict, "seed %d: %s: %s", seed, drawn.Oracle, drawn.Message)
 		config.Schedule = &schedule.Schedule{
 			Seed: seed, Profile: Raft, Nodes: config.Members, Clients: 1, Duration: schedule.Duration(config.Duration), Faults: drawn.Strikes,
+			Production: true,
 		}
 		require.NoError(t, CheckSchedule(*config.Schedule))
 		require.Equal(t, drawn.Hash, Run(config).Hash, "seed %d", seed)

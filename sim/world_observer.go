@@ -32,7 +32,7 @@ func (k *knobs) settings() oracle.Settings {
 		Scrutiny: k.Scrutiny, Server: k.server(k.raft(1, 0, k.election, draw.Draws{}), lockfsm.Newest),
 		LargestBudget: k.budgetOf(2), ClusterDrift: k.maxDrift, LongestTTL: k.ttlHigh,
 		Quota: lockfsm.Quota(k.quota), EnforcedFrom: k.enforcesAt,
-		Rules: k.hasRules(), Shapes: k.hasShapes(), Watchers: k.watchers > 0, Overseen: k.isOverseen(),
+		Rules: k.hasRules(), Shapes: k.hasShapes(), Watchers: k.watchers > 0, WallClocks: k.wallClocks,
 		StrayReleases: k.Enabled[schedule.Stray], MixedVersions: k.Enabled[schedule.Upgrade], ServerClockFaults: k.serverClocksFail(),
 		TinyLimits: k.hasTinyLimits(), LargeSessions: k.step != 0 || k.bulk,
 	}

@@ -53,7 +53,7 @@ func newPredecessor(successor *world, seed uint64) *world {
 	config := &successor.config
 	return newWorld(Config{
 		Seed: seed, Profile: Default, Judge: config.Judge, Members: config.Members, Clients: config.Clients,
-		Duration: predecessorTime, Tell: config.Tell, Cancel: config.Cancel,
+		Duration: predecessorTime, Tell: config.Tell, Cancel: config.Cancel, withoutProduction: !config.drawsProduction(),
 	}, successor.Log())
 }
 

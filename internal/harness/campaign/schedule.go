@@ -32,6 +32,7 @@ func Recorded(world sim.Config, r sim.Report) schedule.Schedule {
 		Waits: world.Schedule == nil || world.Schedule.Waits, Minimums: world.Schedule == nil || world.Schedule.Minimums,
 		Direct: world.Schedule == nil || world.Schedule.Direct, Varied: world.Schedule == nil || world.Schedule.Varied,
 		Revocations: world.Schedule == nil || world.Schedule.Revocations,
+		Production:  world.Schedule == nil || world.Schedule.Production,
 		Operations:  operations, Oracle: string(r.Oracle), Faults: r.Strikes,
 	}
 }

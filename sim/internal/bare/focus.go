@@ -6,6 +6,7 @@ import (
 	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/environment"
 )
 
 // Some states need several faults of the right kinds in a row, which an even mix seldom brings. So each run has a
@@ -91,4 +92,19 @@ func (k *knobs) focusOnDefaults(d draw.Draws, members int) {
 	k.drawLinks(d, members)
 	k.drawFaults(d)
 	k.callEvery, k.flood = k.raft.Heartbeat, draw.Pick(d, 0, 0, 0, 2200)
+}
+
+// drawProduction mostly replaces the defaults with the settings of a real lockd. Followers rest only while commands
+// follow each other within milliseconds, so most such runs are short and busy. They read by lease, because a round of
+// heartbeats ends every rest.
+func (k *knobs) drawProduction(d draw.Draws, settings *raft.Config, members int) {
+	if d.Chance(draw.Million / 4) {
+		return
+	}
+	k.raft, k.isDefault = *settings, false
+	if d.Chance(2 * draw.Million / 3) {
+		k.tick, k.callEvery, k.heartbeats, k.flood = time.Millisecond, 3*time.Millisecond, 30, 0
+		k.drawLinks(d, members)
+		k.initial, k.byLease, k.distance = members, draw.Million, environment.Distances{}
+	}
 }

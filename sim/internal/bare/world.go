@@ -28,6 +28,7 @@ type Config struct {
 	Environment environment.Config // its seed, its members and how it is observed
 	Duration    time.Duration      // of the faults, at most: see planAttacks
 	Schedule    *schedule.Schedule // nil: the faults are drawn
+	Production  *raft.Config       // which some runs have in place of raft.DefaultConfig; nil: none has
 
 	Violated   func(oracle, message string) // if it returns, the run goes on
 	Reached    func(consensus.Situation)
@@ -62,6 +63,9 @@ const (
 func New(config Config) *World {
 	e := config.Environment
 	w := &World{config: config, knobs: drawKnobs(e.Seed, e.Members), calls: draw.New(e.Seed, "calls")}
+	if w.knobs.isDefault && config.Production != nil {
+		w.knobs.drawProduction(draw.New(e.Seed, "production"), config.Production, e.Members)
+	}
 	e.Conditions, e.Distance, e.Process = &w.knobs.Conditions, &w.knobs.distance, func(place int) environment.Process { return w.members[place] }
 	w.Environment = environment.New(e)
 	for place := range e.Members {

@@ -31,6 +31,7 @@ type peerLink struct {
 	lossNoticeDraws draw.Draws    // of when the sender learns that its messages are lost
 	last            time.Duration // when the last message in order arrives
 	slowUntil       time.Duration // messages are slow until then
+	narrowUntil     time.Duration // large messages are lost until then
 	delayedUntil    time.Duration // messages take longer by delay until then
 	delay           time.Duration // while delayedUntil has not passed
 	troubledAt      time.Duration // when a message was last lost or overtaken, or the connection last closed
@@ -129,6 +130,9 @@ func Slowed(d time.Duration) time.Duration { return 20*d + 10*time.Millisecond }
 // SlowPeer slows the messages from one member to another one until a true time, or until the healing.
 func (n *Network) SlowPeer(from, to int, until time.Duration) { n.peer(from, to).slowUntil = until }
 
+// NarrowPeer loses the large messages from one member to another one until a true time, or until the healing.
+func (n *Network) NarrowPeer(from, to int, until time.Duration) { n.peer(from, to).narrowUntil = until }
+
 // DelayPeer adds a delay to the messages from one member to another one until a true time, or until the healing.
 func (n *Network) DelayPeer(from, to int, until, delay time.Duration) {
 	l := n.peer(from, to)
@@ -142,7 +146,7 @@ func (n *Network) PeerDelay(from, to int) time.Duration { return n.peer(from, to
 // future if a fault is known to last.
 func (n *Network) LastTrouble(from, to int) time.Duration {
 	l := n.peer(from, to)
-	return max(l.troubledAt, l.slowUntil, l.delayedUntil)
+	return max(l.troubledAt, l.slowUntil, l.narrowUntil, l.delayedUntil)
 }
 
 // LastFault returns until when a fault has had an effect on the messages from one member to another one. That may be
@@ -183,6 +187,7 @@ type Message struct {
 	Bytes             []byte // nil: the message uses up its draws, and nothing arrives
 	Number            uint64
 	SenderIncarnation uint64
+	Large             bool // for NarrowPeer only
 }
 
 // Send carries a message between members. Each message is one occasion for each kind of accident, whatever becomes of
@@ -202,6 +207,12 @@ func (n *Network) Send(from, to int, m Message) {
 		l.loss.RecordOccurred()
 		env.loseToFault(schedule.Loss)
 		n.reportLoss(l, from, to)
+		return
+	}
+	if m.Large && env.now < l.narrowUntil && !env.healed {
+		l.troubledAt = env.now
+		env.CountObserved(schedule.SlowLink)
+		env.loseToFault(schedule.SlowLink)
 		return
 	}
 	delay = n.lengthen(l, delay, env.config.Distance[from][to])

@@ -83,7 +83,8 @@ func (j *Judge) pacesWell(m *process, c *call, item server.BatchItem, next time.
 	if next == 0 {
 		return waits || j.isUnderWay(item)
 	}
-	fits := next >= shortestPoll(item.TTL) && next <= longestPause(item.TTL)
+	ttl := j.askedTTL(item.Hold)
+	fits := next >= shortestPoll(ttl) && next <= longestPause(ttl)
 	return (fits || c.Erratic) && (!waits || m.wasBusy(c))
 }
 
@@ -147,7 +148,7 @@ func (j *Judge) returnsEarly(m *process, c *call, answer server.BatchAnswered) b
 	batch := c.Request.(server.HoldBatch)
 	for i, item := range batch.Items {
 		a := answer.Items[i]
-		if item.Ticket == 0 || a.State != server.HoldWaiting || a.Next != 0 || j.isUnderWay(item) || m.Now() >= c.at.own+shortestPoll(item.TTL) {
+		if item.Ticket == 0 || a.State != server.HoldWaiting || a.Next != 0 || j.isUnderWay(item) || m.Now() >= c.at.own+shortestPoll(j.askedTTL(item.Hold)) {
 			return false
 		}
 	}

@@ -18,7 +18,9 @@ func (j *Judge) wrongHolding(m *process, c *call, answer server.ItemAnswer) stri
 	if asked := cmp.Or(hold.Ticket, unhold.Ticket); answer.Ticket == 0 || asked != 0 && answer.Ticket != asked {
 		return "that is another ticket"
 	}
-	if s := j.model.Sessions[answer.Ticket]; s != nil && hold.Name != "" && !c.Erratic && (s.TTL != hold.TTL || s.Owner != hold.Owner) {
+	hold.TTL = j.askedTTL(hold)
+	namesOwner := hold.Ticket == 0 || hold.Owner != ""
+	if s := j.model.Sessions[answer.Ticket]; s != nil && hold.Name != "" && !c.Erratic && (s.TTL != hold.TTL || namesOwner && s.Owner != hold.Owner) {
 		return "the ticket has another TTL or owner than was asked for"
 	}
 	switch answer.State {

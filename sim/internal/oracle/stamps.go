@@ -28,7 +28,7 @@ type stamping struct {
 
 // noteTimeOfDay is called after each input of a member.
 func (j *Judge) noteTimeOfDay(m *process, input any) {
-	if !j.settings.Overseen {
+	if !j.settings.WallClocks {
 		return
 	}
 	s := &m.stamping
@@ -41,7 +41,7 @@ func (j *Judge) noteTimeOfDay(m *process, input any) {
 
 // checkStamps checks a leader's new entries: each is dated by its wall clock.
 func (j *Judge) checkStamps(m *process) {
-	if !j.settings.Overseen {
+	if !j.settings.WallClocks {
 		return
 	}
 	s, status := &m.stamping, m.server.Node().Status()

@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -13,7 +14,8 @@ import (
 
 // tickets is what the judge knows of tickets.
 type tickets struct {
-	told     map[lockfsm.SessionID]bool          // to a client
+	told     map[lockfsm.SessionID]time.Duration // to a client, with the TTL that it has asked for
+	joined   map[lockfsm.SessionID]bool          // see HasJoined
 	grants   map[lockfsm.SessionID][]Claim       // in the log
 	canceled map[lockfsm.SessionID]int           // cancelAsked or cancelApplied
 	sets     map[lockfsm.SessionID][]string      // the names, in byte order
@@ -22,7 +24,7 @@ type tickets struct {
 
 func newTickets() tickets {
 	return tickets{
-		told: map[lockfsm.SessionID]bool{}, grants: map[lockfsm.SessionID][]Claim{},
+		told: map[lockfsm.SessionID]time.Duration{}, joined: map[lockfsm.SessionID]bool{}, grants: map[lockfsm.SessionID][]Claim{},
 		canceled: map[lockfsm.SessionID]int{}, sets: map[lockfsm.SessionID][]string{}, limits: map[lockfsm.SessionID]time.Duration{},
 	}
 }
@@ -71,7 +73,21 @@ func (j *Judge) TicketAnswered(t *Ticket, answer server.ItemAnswer) {
 	if answer.State == server.HoldBusy && t.WaitLimit != 0 {
 		j.hit(probe.TicketTimedOut)
 	}
-	j.tickets.told[answer.Ticket] = true
+	j.tickets.told[answer.Ticket] = t.Request.TTL
+	if answer.State == server.HoldHeld || answer.Place != 0 && t.Set == nil {
+		j.tickets.joined[answer.Ticket] = true
+	}
+}
+
+// HasJoined reports whether a ticket's client was told that it has no further queue to join.
+func (j *Judge) HasJoined(ticket lockfsm.SessionID) bool { return j.tickets.joined[ticket] }
+
+// DefaultTTL is that of a ticket whose first call names none, by docs/reference/clients.md.
+const DefaultTTL = 10 * time.Second
+
+// askedTTL returns the TTL that the first call for a ticket has asked for, whatever a later one says.
+func (j *Judge) askedTTL(hold server.Hold) time.Duration {
+	return cmp.Or(j.tickets.told[hold.Ticket], hold.TTL, DefaultTTL)
 }
 
 // TicketHolds checks a ticket that has just got a lease by its last call against all others who count on its locks.
@@ -100,7 +116,7 @@ func (j *Judge) contradiction(t *Ticket, answer server.ItemAnswer) string {
 	lives, grants := j.model.Sessions[answer.Ticket] != nil, j.tickets.grants[answer.Ticket]
 	released := slices.ContainsFunc(grants, func(g Claim) bool { return j.grants[g.ID()].releasedElsewhere != 0 })
 	switch state := answer.State; {
-	case t.Request.Ticket == 0 && j.tickets.told[answer.Ticket]:
+	case t.Request.Ticket == 0 && j.tickets.told[answer.Ticket] != 0:
 		return "a ticket that a client has had before"
 	case j.model.Version < lockfsm.HoldVersion:
 		return "its ticket while a member may not know the call"
@@ -189,7 +205,7 @@ func (j *Judge) checkTicketEnd(command lockfsm.Command) {
 	switch c := command.(type) {
 	case lockfsm.Acquire:
 		s, asked := j.model.Sessions[c.Session], j.tickets.limits[c.Session]
-		if s != nil && strings.HasPrefix(s.Owner, TicketOwner) && c.WaitLimit != asked {
+		if s != nil && strings.HasPrefix(s.Owner, TicketOwner) && c.WaitLimit != asked && !j.HasJoined(c.Session) {
 			j.fail(Reply, "ticket %d waits with a limit of %v, and its client has asked for %v", c.Session, c.WaitLimit, asked)
 		}
 	case lockfsm.Cancel:

@@ -31,7 +31,7 @@ type Settings struct {
 
 	// What the run has.
 	Rules, Shapes, Watchers bool
-	Overseen                bool // revocations, maximum times and wall clocks
+	WallClocks              bool
 	StrayReleases           bool // by others than the holder
 	MixedVersions           bool
 	ServerClockFaults       bool

@@ -120,4 +120,5 @@ var (
 	TicketTimedOut         = define("the servers end a ticket's limited wait")
 	SetGivenBack           = define("a part of a set is given back, because the rest is busy")
 	SetLost                = define("a set is lost with one of its locks")
+	ReadWhileResting       = define("a read comes to a resting follower that lacks a committed entry")
 )

@@ -1,0 +1,79 @@
+package sim
+
+import (
+	"time"
+
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/sim/draw"
+	"lockd/sim/internal/oracle"
+)
+
+// The manual allows several forms of most calls: a field may be left out, or differ from one call to the next, and a
+// ticket may move between Hold and HoldBatch. A server must treat them alike, although our own libraries use only one.
+
+// forms decides when a client departs from the usual form. With an older schedule, without Production, it never does.
+type forms struct {
+	draw.Draws
+	vary bool
+}
+
+func (w *world) newForms(client string, place int) forms {
+	return forms{draw.New(w.config.Seed, "forms of "+client, place), w.config.drawsProduction()}
+}
+
+func (f forms) oneIn(n int) bool { return f.vary && f.Below(n) == 0 }
+
+// drawTicketForm draws what is the same in all calls with the next ticket.
+func (t *ticketClient) drawTicketForm() {
+	if t.forms.oneIn(3) && oracle.DefaultTTL <= t.client.world.knobs.ttlHigh {
+		t.Request.TTL = oracle.DefaultTTL
+	}
+	if t.forms.oneIn(4) && t.Request.Value == nil {
+		t.Request.Value = []byte("value")
+	}
+	t.cancels = t.forms.oneIn(3) && t.batched && t.client.world.hasWaitLimits()
+}
+
+func (w *world) hasWaitLimits() bool { return w.judge.Model().Version >= lockfsm.WaitLimitVersion }
+
+// drawHold returns the ticket's request for one call. Only the TTL and the owner of the first call count, but a batch
+// is refused if it asks for the lock with another TTL.
+func (t *ticketClient) drawHold(inBatch bool) server.Hold {
+	hold, opened := t.Request, t.Request.Ticket != 0
+	switch {
+	case t.forms.oneIn(3) && (opened || hold.TTL == oracle.DefaultTTL):
+		hold.TTL = 0
+	case t.forms.oneIn(4) && opened && (!inBatch || hold.Token != 0):
+		hold.TTL = draw.Pick(t.forms.Draws, lockfsm.MinTTL, time.Hour)
+	}
+	if t.forms.oneIn(3) && opened {
+		hold.Owner = ""
+	}
+	return hold
+}
+
+// varyWait changes the fields of an item that may differ from call to call. A limit counts only in the call that joins
+// the queue.
+func (t *ticketClient) varyWait(item *server.BatchItem) {
+	if !t.client.world.hasWaitLimits() {
+		return
+	}
+	item.Yields = t.forms.oneIn(4)
+	if t.forms.oneIn(2) && !item.NoWait && (item.Ticket == 0 || t.client.world.judge.HasJoined(item.Ticket)) {
+		item.WaitLimit = draw.Pick(t.forms.Draws, 0, millisecond, time.Hour)
+	}
+}
+
+// callsAlone decides whether a batched ticket makes its next call by Hold or Unhold, if these can say what it wants.
+func (t *ticketClient) callsAlone() bool {
+	return t.forms.oneIn(4) && t.AtLeast == 0 && t.AtMost == 0 && t.WaitLimit == 0 && !t.isShaped() && !t.cancels
+}
+
+// drawEnd returns an item that ends the ticket. It needs only the ticket, and may have the other fields.
+func (t *ticketClient) drawEnd(action server.TicketAction) server.BatchItem {
+	if t.forms.oneIn(3) {
+		return server.BatchItem{Hold: t.Request, Action: action}
+	}
+	return server.BatchItem{Hold: server.Hold{Ticket: t.Request.Ticket}, Action: action}
+}

@@ -1,0 +1,42 @@
+package sim
+
+import (
+	"lockd/internal/harness/production"
+	"lockd/sim/draw"
+)
+
+// Small limits reach rare states soon, but what users run must be simulated too. Older schedules, without Production,
+// have none of this.
+
+func (c *Config) drawsProduction() bool {
+	return !c.withoutProduction && (c.Schedule == nil || c.Schedule.Production)
+}
+
+// drawProduction gives one run in six all the settings of the daemon, whatever its profile has chosen. Followers also
+// rest and collect entries in two more of the six.
+func (k *knobs) drawProduction(c Config) {
+	if !c.drawsProduction() {
+		return
+	}
+	switch draw.New(c.Seed, "production").Below(6) {
+	case 0:
+		k.useDaemonSettings()
+	case 1, 2:
+		k.collects, k.restDelay = true, production.Settings().Raft.RestDelay
+	}
+}
+
+func (k *knobs) useDaemonSettings() {
+	s := production.Settings()
+	r := &s.Raft
+	if k.maxDrift == k.drift { // otherwise the clocks are meant to break the bound
+		k.maxDrift = r.Drift
+	}
+	k.election, k.longest, k.heartbeat, k.measure = r.ElectionTimeout, r.MaxElectionTimeout, r.Heartbeat, r.MeasureInterval
+	k.appendBytes, k.inflight, k.leastBytes, k.mostBytes = r.MaxAppendBytes, r.MaxInflight, r.MinInflightBytes, r.MaxInflightBytes
+	k.uncommittedBytes, k.keepBytes, k.chunkBytes, k.chunkPause = r.MaxUncommittedBytes, r.KeepBytes, r.ChunkBytes, r.ChunkPause
+	k.drift, k.restDelay, k.budget = r.Drift, r.RestDelay, r.Budget
+	k.snapshotBytes, k.calls, k.drainWork, k.eventBytes = s.SnapshotBytes, s.MaxCalls, s.DrainWork, s.EventBytes
+	k.renewalDelay, k.leaderWait = s.RenewalDelay, s.LeaderWait
+	k.collects, k.wallClocks = true, true
+}
