@@ -42,3 +42,12 @@ func TestAnAnswerMayEndItsOwnConnection(t *testing.T) {
 	}
 	require.ErrorIs(t, err, net.ErrClosed)
 }
+
+func TestASlowServerGetsMoreTimeOnTheNextConnection(t *testing.T) {
+	var c connections
+	for _, closed := range []bool{true, false} {
+		c.rpc, _ = net.Pipe()
+		c.closeIfSilent(silenceTimeout)
+		require.Equal(t, closed, c.rpc == nil)
+	}
+}

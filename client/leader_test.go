@@ -5,13 +5,17 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/client/session"
 	"lockd/internal/harness/testbed"
+	"lockd/lockfsm"
+	"lockd/server"
 )
 
 // clientOf returns a client that knows only these endpoints.
@@ -146,6 +150,36 @@ func TestAConnectionToASilentServerIsReplaced(t *testing.T) {
 	balancer := newBalancer(t, silent.Addr().String(), c.members[0].address)
 	s := open(t, clientOf(t, balancer))
 	require.NoError(t, s.Mutex("film").Lock(within(t)))
+}
+
+func TestAQueryWithoutASessionLeavesASilentServerBehindABalancer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		silent, c := newCluster(t, 1), newCluster(t, 1)
+		silent.losing(func(server.Request) bool { return true })
+		var next atomic.Pointer[cluster]
+		next.Store(silent)
+		balance := func(ctx context.Context, to string) (net.Conn, error) { return next.Swap(c).host.Dial(ctx, to) }
+		_, err := c.client(WithDialer(balance)).Show(within(t), server.Show{Name: "film"})
+		require.NoError(t, err)
+	})
+}
+
+func TestABalancerThatNamesItselfAndCannotRelayLeadsNowhere(t *testing.T) {
+	c := clientOf(t, "127.0.0.1:1")
+	c.links[0].relay = nil
+	require.Equal(t, session.Nowhere, c.linkToLeader(c.links[0], 2, "127.0.0.1:1"))
+}
+
+func TestASessionThatOpensAfterItsCallersHaveLeftIsClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		c.lead(nobody)
+		pool := c.client().sessionPool(time.Hour)
+		pool.join().leave()
+		pool.closeIdle()
+		c.lead(0)
+		require.Eventually(t, func() bool { return count[lockfsm.Close](c) > 0 }, testTimeout, time.Second)
+	})
 }
 
 // The client switches from the relay to the leader once that can be reached, and keeps its lock.

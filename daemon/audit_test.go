@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
 )
@@ -83,4 +84,8 @@ func TestAnActionIsLoggedIfItsCallerHangsUpInTheSameTurn(t *testing.T) {
 	l.noteActions()
 	require.Contains(t, text.String(), `action="transfer leadership" outcome="unknown: the caller has hung up"`)
 	require.Empty(t, l.actions)
+
+	l.actions[2] = server.Call{ID: 2, Request: lockfsm.Revoke{Name: "a", Token: 1}}
+	l.auditAction(2, server.Revoked{Over: true})
+	require.Contains(t, text.String(), `outcome="the grant had ended before"`)
 }

@@ -46,6 +46,8 @@ func TestAConfigurationThatCannotWorkIsRefusedByName(t *testing.T) {
 		"client-address is missing":                                      func(c *daemon.Config) { c.ClientAddress = "" },
 		"the data directory is missing":                                  func(c *daemon.Config) { c.Directory = "" },
 		"a heartbeat of 1s is more than a third of the election timeout": func(c *daemon.Config) { c.Heartbeat = 1e9 },
+
+		"access rules: ": func(c *daemon.Config) { c.AccessRules = c.Directory + "/missing" },
 	} {
 		config := good()
 		spoil(&config)

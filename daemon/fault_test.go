@@ -337,6 +337,7 @@ func TestMembersTellHowFarTheyAreFromEachOther(t *testing.T) {
 	require.NotZero(t, c.status(1).GetLinks()[0].GetRoundTrip().AsDuration())
 	require.GreaterOrEqual(t, c.status(1).GetElectionTimeout().AsDuration(), 300*time.Millisecond)
 	require.Regexp(t, `\nlockd_peer_round_trip_seconds{peer="2"} \d`, c.metrics(1))
+	require.Contains(t, c.metrics(1), `lockd_peer_overflows_total{peer="2"} 0`)
 	require.Regexp(t, `\nlockd_election_timeout_seconds \d`, c.metrics(1))
 	require.Regexp(t, `\nlockd_election_time_seconds \d`, c.metrics(1))
 }

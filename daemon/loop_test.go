@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"log/slog"
 	"net"
 	"strings"
@@ -91,11 +92,11 @@ func TestAFollowerThatKeepsUpIsNeverSeenBehind(t *testing.T) {
 	require.EqualValues(t, 2, seen.status.Applied)
 }
 
-// answers collects the answers of a call.
-type answers []server.Answer
+// answers collects the answers of a call. As on a connection, only Wake sends them.
+type answers struct{ given, sent []server.Answer }
 
-func (n *answers) Answer(answer server.Answer, _ wire.Address) { *n = append(*n, answer) }
-func (n *answers) Wake()                                       {}
+func (n *answers) Answer(answer server.Answer, _ wire.Address) { n.given = append(n.given, answer) }
+func (n *answers) Wake()                                       { n.sent = n.given }
 
 func TestOpenCallsAreAnsweredOnceWhenTheLoopEnds(t *testing.T) {
 	l := idleLoop(t)
@@ -105,12 +106,12 @@ func TestOpenCallsAreAnsweredOnceWhenTheLoopEnds(t *testing.T) {
 	}
 	l.answer(1, lockfsm.Result{Status: lockfsm.OK})
 	l.rejectPending([]event{[]transport.Call{{ID: 4, Caller: &unread}}, server.Hangup{ID: 3}})
-	require.Equal(t, answers{lockfsm.Result{Status: lockfsm.OK}}, decided)
-	require.Equal(t, server.Unknown, open[0].(server.Refusal).Reason, "it may have been executed")
-	require.Equal(t, server.Stopping, unread[0].(server.Refusal).Reason, "it was not")
+	require.Equal(t, []server.Answer{lockfsm.Result{Status: lockfsm.OK}}, decided.sent)
+	require.Equal(t, server.Unknown, open.sent[0].(server.Refusal).Reason, "it may have been executed")
+	require.Equal(t, server.Stopping, unread.sent[0].(server.Refusal).Reason, "it was not")
 	require.Empty(t, gone)
-	require.Len(t, open, 1)
-	require.Len(t, unread, 1)
+	require.Len(t, open.given, 1)
+	require.Len(t, unread.given, 1)
 }
 
 // A faulty member may send thousands of invalid messages in a second. Only some of them are logged.
@@ -128,4 +129,22 @@ func TestDroppedMessagesAreLoggedNowAndThen(t *testing.T) {
 	l.server.Step(l.clock(), nonsense)
 	l.noteRejections()
 	require.Equal(t, 2, strings.Count(text.String(), "\n"), text)
+}
+
+func TestAMemberWhoseLoopHangsDoesNotClaimToLead(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	d := &Daemon{inbox: newInbox()}
+	d.running.Store(true)
+	require.Error(t, d.checkLeader(ctx))
+}
+
+func TestTheLimitOfLoggedLockEventsLastsOverManyTurns(t *testing.T) {
+	var text strings.Builder
+	l := lockLog{logger: slog.New(slog.NewTextHandler(&text, nil))}
+	for now := range time.Duration(2 * lockLogLines) {
+		l.advance(now)
+		l.add(&lockfsm.Event{Kind: lockfsm.EventEnded, Cause: lockfsm.CauseExpired})
+	}
+	require.Equal(t, lockLogLines, strings.Count(text.String(), "\n"))
 }

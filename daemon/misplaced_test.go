@@ -52,6 +52,7 @@ func TestABackupStopsOnlyAMemberThatWouldBootstrapOrOverwriteIt(t *testing.T) {
 		path := filepath.Join(data, name)
 		require.NoError(t, os.WriteFile(path, backup, 0o600))
 		require.ErrorContains(t, (&Config{Directory: data}).checkPlacement(), path+" is a backup")
+		require.ErrorContains(t, (&Config{Directory: data}).checkBootstrap(), path+" is a backup")
 		for _, joins := range []Config{{Directory: data, Join: true}, {Directory: data, AutoJoin: true}} {
 			require.Equal(t, slices.Contains(ownNames, name), joins.checkPlacement() != nil, name)
 		}

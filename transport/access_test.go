@@ -4,9 +4,12 @@ import (
 	"bufio"
 	"crypto/sha256"
 	"crypto/tls"
+	"encoding/json"
+	"encoding/pem"
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
@@ -295,4 +298,58 @@ func TestStatus401AsksForABearerCredential(t *testing.T) {
 		require.Equal(t, http.StatusUnauthorized, response.StatusCode, call)
 		require.Equal(t, []string{`Bearer realm="lockd"`}, response.Header.Values("WWW-Authenticate"), call)
 	}
+}
+
+func TestFetchedKeysOutlastARestartWhileTheIssuerIsDown(t *testing.T) {
+	t.Parallel()
+	key := newKey(t)
+	keys := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: key.Public()}}})
+	}))
+	defer keys.Close()
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: keys.Certificate().Raw})
+	c := startRuled(t, 1, rulesWithSecrets("see")+fmt.Sprintf("issuers: [{issuer: %q, audience: lockd, keys: %q, keys-ca: %q}]",
+		issuer, keys.URL, fixture.WriteFile(t, t.TempDir(), "ca.pem", ca)))
+	admitted := func() bool {
+		return c.caller(c.Nodes[1], signJWT(t, jose.EdDSA, key, nil)).get(within(t), "/v1/status").StatusCode == http.StatusOK
+	}
+	await(t, admitted)
+	keys.Close()
+	c.StopMember(1)
+	c.StartAll().AwaitReady()
+	require.True(t, admitted())
+}
+
+func TestALeaderWithoutTheRequiredRulesFailsItsProbes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := startRuled(t, 1, rulesWithSecrets("see"))
+		send := c.caller(c.Nodes[1], "see").senders()["gRPC"]
+		await(t, func() bool { return send(server.Inspect{}).(server.Inspected).RulesRequired })
+		c.StopMember(1)
+		config := c.Configs[1]
+		config.AccessRules = ""
+		c.Configs[1] = config
+		probe := c.caller(c.StartMember(1), "")
+		c.awaitLine(1, "this member has none")
+		for _, path := range []string{"/readyz", "/leaderz"} {
+			require.Equal(t, http.StatusServiceUnavailable, probe.get(within(t), path).StatusCode, path)
+		}
+	})
+}
+
+func TestAnOverviewHasAllMembersAndWaitsForNoTimeout(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := startRuled(t, 2, rulesWithSecrets("reader"))
+		service, began := lockdv1.NewOperationsClient(c.caller(c.Nodes[1], "reader").connection()), time.Now()
+		whole, err := service.Overview(within(t), &lockdv1.OverviewRequest{})
+		require.NoError(t, err)
+		require.Less(t, time.Since(began), time.Second)
+		require.Len(t, whole.Members, 2)
+		for _, m := range whole.Members {
+			require.Equal(t, m.Id, m.Status.GetId())
+			require.Equal(t, c.Members[raft.ID(m.Id)], m.Address)
+		}
+	})
 }

@@ -77,6 +77,11 @@ func TestAConnectionThatHoldsTooMuchMemoryIsEvicted(t *testing.T) {
 				}
 			}
 		},
+		"gRPC bytes that complete no request": func(t *testing.T, client, _ string) {
+			const preface, settings = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "\x00\x00\x00\x04\x00\x00\x00\x00\x00"
+			data := "\x00\x40\x00\x00\x00\x00\x00\x00\x01" + strings.Repeat("d", 16<<10)
+			_, _ = io.WriteString(connectAndSend(t, client, preface+settings), strings.Repeat(data, 200)) // likewise
+		},
 		"an unfinished frame": func(t *testing.T, client, _ string) {
 			_, _ = dialFramed(t, client, nil).Write(wire.AppendFrame(nil, make([]byte, 4<<20))[:3<<20]) // likewise
 		},
@@ -112,7 +117,7 @@ func TestAClientThatReadsItsResponsesIsNotChargedForThem(t *testing.T) {
 		require.NoError(t, response.Body.Close())
 		_, err = service.List(within(t), &lockdv1.ListRequest{})
 		require.NoError(t, err)
-		framed.ask(wire.Call{ID: 1, Request: server.List{}})
+		framed.ask(wire.Call{ID: 1, Request: server.List{Prefix: strings.Repeat("p", 512<<10)}}) // it arrives in pieces
 		framed.receive()
 	}
 	await(t, func() bool { return pool.Memory() < 160<<10 }) // three idle connections

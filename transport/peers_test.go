@@ -536,3 +536,23 @@ func TestAPeerThatHangsUpIsLoggedOnce(t *testing.T) {
 	defer m.mutex.Unlock()
 	require.Equal(t, 1, strings.Count(m.log.String(), "peer lost or not reached"), m.log.String())
 }
+
+// failingOnce is a listener whose first Accept fails.
+type failingOnce struct {
+	net.Listener
+	failed bool
+}
+
+func (l *failingOnce) Accept() (net.Conn, error) {
+	if !l.failed {
+		l.failed = true
+		return nil, errors.New("too many open files")
+	}
+	return l.Listener.Accept()
+}
+
+func TestAMemberOutlastsAFailedAccept(t *testing.T) {
+	t.Parallel()
+	all := newMembers(t, 2, func(_ *member, c *transport.PeersConfig) { c.Listener = &failingOnce{Listener: c.Listener} })
+	await(t, func() bool { return all[0].connected(2) })
+}

@@ -129,3 +129,13 @@ func TestAFormerLeaderDoesNotTakeBackARelayedGrant(t *testing.T) {
 		require.Equal(t, 1, attempts, "it does not look for the next leader")
 	})
 }
+
+// The timer may have fired just before the call ended.
+func TestNoNewlineIsWrittenIntoTheAnswerOfALongPoll(t *testing.T) {
+	response := httptest.NewRecorder()
+	poll := &longPoll{ResponseWriter: response}
+	poll.start()
+	poll.stop()
+	poll.keepAlive()
+	require.Zero(t, response.Body.Len())
+}

@@ -135,3 +135,13 @@ func TestAWrongWatchIsRefusedWithItsCause(t *testing.T) {
 		require.Contains(t, body, c.says)
 	}
 }
+
+func TestAWatchThatWaitsForALeaderIsRefusedWhenTheMemberStops(t *testing.T) {
+	n, clients, _ := serve(t)
+	n.always = func(server.Request) server.Answer {
+		clients.Close(within(t))
+		return server.Refusal{Reason: server.NotLeader}
+	}
+	response, body := watchOverHTTP(t, http.MethodGet, "http://"+front(t, clients)+"/v2/watch", "")
+	require.Equal(t, http.StatusServiceUnavailable, response.StatusCode, body)
+}
