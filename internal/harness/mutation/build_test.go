@@ -139,3 +139,23 @@ func TestABuildCanBeCancelled(t *testing.T) {
 	_, err := buildAlone(ctx, t.TempDir(), t.TempDir(), nil, chaosTarget)
 	require.ErrorIs(t, err, context.Canceled)
 }
+
+func TestTheWorkloadJudgesPatchesOfAnyPackage(t *testing.T) {
+	testtune.Sweep(t)
+	root := writeTree(t, map[string]string{
+		"go.mod": "module lockd\n\ngo 1.26\n", "a/a.go": "package a\n\nfunc One() int {\n\treturn 1\n}\n",
+		"cmd/chaos/main.go": `package main; import "os"; func main() { os.Stdout.WriteString("{}") }`,
+		workloadFolder + "/a_test.go": `package clienttest; import ("lockd/a"; "os"; "testing")
+			func ` + workloadTest + `(t *testing.T) { if a.One() != 1 { t.Fatal(os.Getenv("CLIENTTEST_SEEDS")) } }`,
+	})
+	bug := patchOf(t, "bug", "a/a.go", "@@ @@\n-\treturn 1\n+\treturn 2\n")
+	named, other := bug, bug
+	named.Name, named.correct, other.Name, other.correct = "named", true, "other", true
+	r := &Run{Jobs: 1, Seeds: 50, CPULimit: time.Minute, Report: func(Result) {}, Progress: io.Discard}
+	results, _, err := r.Search(t.Context(), root, append(inWorkload(bug, named), other))
+	require.NoError(t, err)
+	for i, seeds := range []string{"300", "50", "5"} {
+		require.True(t, results[i].Caught(), results[i])
+		require.Equal(t, seeds, results[i].Median().failure.Message)
+	}
+}

@@ -115,6 +115,9 @@ func (x *experiment) searchAll(ctx context.Context) error {
 func (x *experiment) search(ctx context.Context, index int, found *Finding) error {
 	steps := slices.DeleteFunc(slices.Clone(x.plan), func(s step) bool { return !s.reached[index] })
 	found.Result, found.BlocksReached = survivedSimulator, len(steps)
+	if x.SkipTests && !isSimulated(found.Mutant) {
+		found.Result = notSearched
+	}
 	if x.SkipTests {
 		return x.simulate(ctx, index, steps, found)
 	}

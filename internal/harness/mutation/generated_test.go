@@ -187,6 +187,18 @@ func TestTheTestsComeBetweenTwoStretchesOfThePlan(t *testing.T) {
 	}
 }
 
+// The script stands for a test, which fails in the runs whose numbers it is given.
+func TestAFlakyTestKillsNoMutantOfTheDaemon(t *testing.T) {
+	for failing, killed := range map[string]bool{"1": false, "123": false, "13": true} {
+		folder := writeTree(t, map[string]string{"script": "#!/bin/sh\necho >>runs\n! echo $2 | grep -q $(wc -l <runs)\n"})
+		test := packageTest{binary: program{path: filepath.Join(folder, "script"), folder: folder}, flags: []string{failing}}
+		require.NoError(t, os.Chmod(test.binary.path, 0o755))
+		found := Finding{Mutant: source.Mutant{File: "daemon/loop.go"}}
+		require.NoError(t, new(experiment).face(t.Context(), test, 1, &found))
+		require.Equal(t, killed, found.killed(), failing)
+	}
+}
+
 func TestAPlanThatFailsWithoutAMutantKillsNothing(t *testing.T) {
 	testtune.Sweep(t)
 	_, err := negations(func(*Findings) error { return nil }).Run(t.Context(), generatedTree(t, strings.Replace(generatedRaft, "a == 1", "a == 2", 1)))

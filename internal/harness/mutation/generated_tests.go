@@ -41,13 +41,18 @@ func (x *experiment) test(ctx context.Context, index int, found *Finding) error 
 	return nil
 }
 
-// testFolders returns a mutant's own package, and then those that import it.
+// testFolders returns a mutant's own package, and then the others whose tests it faces.
 func (x *experiment) testFolders(m source.Mutant) []string {
-	own := path.Dir(m.File)
-	if isSimulated(m) {
-		return append([]string{own}, x.tree.Importers(own, source.Folders)...)
+	switch own := path.Dir(m.File); own {
+	case "daemon":
+		return []string{own, "transport", workloadFolder} // transport tests the access rules on whole members
+	case "transport":
+		return []string{own, "daemon", workloadFolder}
+	case "client":
+		return []string{own, workloadFolder}
+	default:
+		return append([]string{own}, x.tree.Importers(own)...)
 	}
-	return slices.Concat([]string{own}, x.tree.Importers(own, source.Unsimulated), []string{workloadFolder})
 }
 
 // face records whether a test kills a variant. A test with goroutines and clocks may fail because the machine is busy,

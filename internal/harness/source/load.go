@@ -229,9 +229,9 @@ func (t *Tree) Measure(folders ...string) {
 	}
 }
 
-// Importers returns those of the candidates that import the one in folder.
-func (t *Tree) Importers(folder string, candidates []string) []string {
-	return slices.DeleteFunc(slices.Clone(candidates), func(other string) bool {
+// Importers returns the measured packages that import the one in folder.
+func (t *Tree) Importers(folder string) []string {
+	return slices.DeleteFunc(slices.Clone(Folders), func(other string) bool {
 		p := t.packages[module+"/"+other]
 		return p == nil || !slices.Contains(p.types.Imports(), t.packages[module+"/"+folder].types)
 	})
