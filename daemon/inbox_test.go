@@ -74,9 +74,11 @@ func TestAFullInboxDoesNotBlockTheDisk(t *testing.T) {
 	for range maxInbox {
 		i.post("event")
 	}
+	<-i.wake
 	for sequence := uint64(1); sequence <= 3; sequence++ {
 		i.persisted(sequence)
 	}
+	require.Len(t, i.wake, 1, "the loop is woken")
 	taken, _ := i.take(nil)
 	require.Equal(t, raft.Persisted{Sequence: 3}, taken[len(taken)-1], "the newest stands for all")
 	require.Len(t, taken, maxInbox+1)

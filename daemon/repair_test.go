@@ -174,7 +174,7 @@ func TestTwoDamagedLogsRepairEachOther(t *testing.T) {
 
 // metrics is the text of a member's metrics.
 func (c *cluster) metrics(id raft.ID) string {
-	response, err := http.Get("http://" + c.Nodes[id].HTTPAddress() + "/metrics")
+	response, err := (&http.Client{Transport: c.overHTTP()}).Get("http://" + c.Nodes[id].HTTPAddress() + "/metrics")
 	require.NoError(c.t, err)
 	text, err := io.ReadAll(response.Body)
 	require.NoError(c.t, err)
