@@ -33,7 +33,9 @@ func TestAMemberWarnsOfItsMemoryLimit(t *testing.T) {
 		}
 		require.Equal(t, codes.ResourceExhausted, status.Code(err))
 		c.awaitLog(1, "the state is near the memory limit")
-		require.Regexp(t, `(?s)\nlockd_state_limit_bytes 100000\n.*\nlockd_version [1-9]`, c.metrics(1))
+		for _, metric := range []string{"state_limit_bytes 100000\n", "version [1-9]", "records_total [1-9]"} {
+			require.Regexp(t, "\nlockd_"+metric, c.metrics(1))
+		}
 		require.NotContains(t, c.Logs[1].String(), "was recovered")
 	})
 }
