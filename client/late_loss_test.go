@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +12,8 @@ import (
 
 	"lockd/client"
 	"lockd/client/clienttest"
+	"lockd/internal/product/boottime"
+	"lockd/internal/product/clienthook"
 	"lockd/wire/lockdv1"
 )
 
@@ -29,12 +32,16 @@ func aroundCalls[Request any](around func(request Request, call func() error) er
 func TestGrabFailsIfItsSessionIsLostDuringTheLastRenewal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clienttest.Start(t)
-		var c *client.Client
-		c = cluster.Client(aroundCalls(func(_ *lockdv1.RenewSessionRequest, call func() error) error {
-			defer cluster.Expire(c)
+		var paused atomic.Int64 // no timer notices this time
+		clock := clienthook.WithClock(func() time.Duration { return boottime.Now() + time.Duration(paused.Load()) }).(client.Option)
+		pause := aroundCalls(func(_ *lockdv1.RenewSessionRequest, call func() error) error {
+			defer paused.Add(int64(time.Hour))
 			return call()
-		}))
-		_, err := c.Grab(t.Context(), "a", client.GrabOptions{TTL: time.Minute})
+		})
+		c, err := client.New(cluster.Endpoints(), client.WithDialer(cluster.Dial), clock, pause)
+		require.NoError(t, err)
+		defer c.Close()
+		_, err = c.Grab(t.Context(), "a", client.GrabOptions{TTL: time.Minute})
 		require.ErrorIs(t, err, client.ErrLost)
 	})
 }

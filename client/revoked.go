@@ -105,10 +105,9 @@ func (s *Session) rememberRevoked(why *RevokedError) {
 	s.revoked = append(s.revoked, why)
 }
 
-// checkNotRevoked returns the error of a revoked grant that its holder has not dealt with, if there is one.
+// checkNotRevoked returns the error of a revoked grant that its holder has not dealt with, if there is one. The caller
+// holds the session's mutex.
 func (s *Session) checkNotRevoked() error {
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
 	for _, revoked := range s.revoked {
 		if !revoked.grant.disowned.Load() {
 			return revoked

@@ -254,11 +254,13 @@ func (s *Session) Orphan(ctx context.Context) error {
 	if err := s.client.Renew(ctx, s.ID()); err != nil {
 		return err
 	}
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.advance(s.client.settings.clock(), session.Timeout{}) // a process that was paused may not have noticed a loss yet
+
 	if err := s.checkNotRevoked(); err != nil { // the servers don't repeat what the session has acknowledged
 		return err
 	}
-	s.mutex.Lock()
-	defer s.mutex.Unlock()
 	if err := s.reason(); err != nil { // if it was lost during the renewal, this client is closing it at the servers
 		return err
 	}

@@ -194,6 +194,9 @@ func (l *loop) noteLockEvents(now time.Duration) {
 	for i := range l.output.Inherited {
 		l.lockLog.add(&l.output.Inherited[i])
 	}
+	if len(l.output.Inherited) > 0 {
+		l.lockLog.closeWindow() // repeated events must not use up the lines for new ones
+	}
 	for i := range l.output.Events {
 		l.lockMeters.add(&l.output.Events[i])
 		l.lockLog.add(&l.output.Events[i])

@@ -32,9 +32,9 @@ func firstInherited(stored []raft.Entry) (first raft.Index) {
 	return first
 }
 
-// inherit is called for an applied entry that lies before the baseline.
+// inherit is called for an applied entry that lies before the baseline. A long log may outlast the leadership.
 func (s *Server) inherit(e *raft.Entry) {
-	if s.leads() && e.Index >= s.inherited.from {
+	if s.statistics.Elected > 0 && e.Index >= s.inherited.from {
 		s.inherited.events = append(s.inherited.events, s.applied.Events...)
 	}
 }

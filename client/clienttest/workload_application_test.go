@@ -107,7 +107,8 @@ func (a *application) dropAnchor() {
 func (w *workload) comeAndGo(load context.Context, d draw.Draws) {
 	a := w.newApplication(w.copies[2], d.Below(draw.Million), 0)
 	life, end := context.WithCancel(load)
-	done := w.spawn(func() { w.repeat(life, a.owner, a.anyCall, a.anyCall, a.anyCall, draw.Pick(d, a.watch, a.query)) })
+	read := draw.Pick(d, a.watch, a.query)
+	done := w.spawn(func() { w.repeat(life, a.owner, a.anyCall, a.anyCall, a.anyCall, read) })
 	bubble.Sleep(load, upTo(d, 100*ms, 2*time.Second, 2*time.Second))
 	granted, cancel := context.WithTimeout(load, draw.Pick(d, 0, time.Second))
 	defer cancel()

@@ -188,9 +188,9 @@ func (w *workload) checkWatched(e client.Event, next int) int {
 	switch {
 	case e.Kind == client.EventReset:
 		return -1
-	case e.Kind == client.EventSynced:
+	case e.Kind == client.EventSynced && next < 0:
 		return len(w.log.where(func(logged lockEvent) bool { return logged.revision <= e.Revision }))
-	case e.Kind == client.EventProgress, next < 0:
+	case e.Kind == client.EventSynced, e.Kind == client.EventProgress, next < 0:
 		return next
 	}
 	got, logged := lockEvent{e.Kind, e.Name, e.Owner, e.Cause, e.Token, e.Session, e.Place, e.Revision}, w.log.all()[next:]

@@ -82,18 +82,22 @@ func (h httpCaller) post(d draw.Draws, halfway bool, path, format string, argume
 	return a
 }
 
-// acquire leaves its session open if the answer says that it has nothing. Nothing may then happen in it any more.
-func (h httpCaller) acquire(load context.Context, d draw.Draws) {
+func (h httpCaller) acquire(names ...string) step {
+	return func(load context.Context, d draw.Draws) { h.acquireInNewSession(load, d, draw.Pick(d, names...)) }
+}
+
+// acquireInNewSession leaves its session open if the answer says that it has nothing. That must then stay so.
+func (h httpCaller) acquireInNewSession(load context.Context, d draw.Draws, name string) {
 	session := h.post(d, false, "/v1/sessions", `{"ttl":3600,"owner":%q}`, httpOwner).Session
 	if session == 0 {
 		return
 	}
-	name, sequence, wait := draw.Pick(d, lockNames...), draw.Pick(d, 0, 0, 1), draw.Pick(d, "0", "0.05", "2", "forever", "forever")
+	sequence, wait := draw.Pick(d, 0, 0, 0, 1), draw.Pick(d, "0", "0.05", "2", "2", "forever", "forever")
 	ask := func(halfway bool) httpAnswer {
 		return h.post(d, halfway, "/v1/locks/"+name+"/acquire", `{"session":"%d","wait":%q,"sequence":%d}`, session, wait, sequence)
 	}
 	a := ask(sequence == 0 && d.Below(4) != 0)
-	for sequence != 0 && a.code != 200 && bubble.Sleep(load, 100*ms) {
+	for retries := 0; retries < 3 && sequence != 0 && a.code != 200 && bubble.Sleep(load, 100*ms); retries++ {
 		a = ask(false)
 	}
 	switch refused := sequence == 0 && (a.code == 307 || a.code == 429 || a.code == 503 && len(a.Details) > 0); {

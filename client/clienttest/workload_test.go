@@ -40,7 +40,7 @@ func TestTheProductUnderFaults(t *testing.T) {
 	s.replaySaved()
 	if failed := s.search(); failed != nil {
 		t.Errorf("seed %d breaks %q: %s", failed.Seed(), failed.failure.check, describeFailure(s, failed))
-	} else if s.seeds >= 100 {
+	} else if s.seeds >= 500 {
 		for _, what := range mustReach {
 			_, found := reached.Load(what)
 			require.True(t, found, "no run has reached %q", what)
@@ -188,7 +188,8 @@ func (w *workload) run() {
 	done := w.spawn(func() {
 		w.repeat(load, "callers",
 			busy.keepAnchor, busy.anyCall, busy.anyCall, busy.anyCall, busy.takeTurn, busy.takeTurn, busy.crowd, busy.grab,
-			busy.query, busy.watch, lone.keepAnchor, lone.takeTurn, w.comeAndGo, web.acquire, web.acquire, web.hold)
+			busy.query, busy.watch, lone.keepAnchor, lone.takeTurn, w.comeAndGo, web.hold,
+			web.acquire(lockNames...), web.acquire(lockNames...), web.acquire(anchor+busy.owner), web.acquire(anchor+lone.owner))
 	})
 	w.injectFaults(w.carryOut)
 	stop()

@@ -151,8 +151,14 @@ func (p program) test(ctx context.Context, l limit, flags ...string) (e executio
 
 var firstComplaint = regexp.MustCompile(`(?m)^\s*(?:Error:\s+|Messages:\s+|panic: |\w+\.go:\d+: +)(\S.*)$`)
 
+// brokenPromise is the failure of the workload, which comes after a line for each seed.
+var brokenPromise = regexp.MustCompile(`seed \d+ breaks .*`)
+
 // complaint is the first line of a failed test's output that says what is wrong.
 func (e execution) complaint() string {
+	if found := brokenPromise.FindString(e.output); found != "" {
+		return found
+	}
 	if found := firstComplaint.FindStringSubmatch(e.output + e.messages); found != nil {
 		return found[1]
 	}
