@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"lockd/client"
@@ -19,7 +20,8 @@ import (
 
 var mildFaults = []schedule.Fault{
 	schedule.Kill, schedule.PowerLoss, schedule.GracefulStop, schedule.Wipe, schedule.Members, schedule.Handover,
-	schedule.SlowLink, schedule.SlowDisk, schedule.PeerReset, schedule.ClientReset, schedule.Loss, schedule.Straggler,
+	schedule.SlowLink, schedule.SlowDisk, schedule.PeerReset, schedule.ClientReset, schedule.Straggler,
+	schedule.Loss, schedule.Loss, schedule.Loss, // there are many kinds of connection to silence
 }
 
 var faultsOf = map[severity][]schedule.Fault{mild: mildFaults, harsh: slices.Concat(mildFaults, []schedule.Fault{
@@ -194,14 +196,20 @@ func (w *workload) silence(f fault) {
 	if host.Sever(true, f.someOrAll()); w.severity == mild {
 		ctx, cancel := context.WithTimeout(w.ctx, client.DefaultTTL)
 		defer cancel()
-		if code, _ := w.web().send(ctx, raft.ID(f.Server), false, "POST /v1/sessions/1/renew", "{}"); code == 0 {
-			w.breaks(availability, "%s has not answered a renewal within the default TTL", name)
+		var calls sync.WaitGroup
+		for id := raft.ID(1); id <= clusterSize; id++ {
+			calls.Go(func() {
+				if code, _ := w.web().send(ctx, id, false, "POST /v1/sessions/1/renew", "{}"); code == 0 {
+					w.breaks(availability, "member %d has not answered a renewal within the default TTL", id)
+				}
+			})
 		}
+		calls.Wait()
 	}
 }
 
 func (f fault) someOrAll() func() bool {
-	oneIn := draw.Pick(f.draws, 1, 2, 6)
+	oneIn := draw.Pick(f.draws, 1, 2, 3, 6)
 	return func() bool { return f.draws.Below(oneIn) == 0 }
 }
 

@@ -134,7 +134,7 @@ func concludeTimed(machine testbed.Starvation, violations, brokenBounds []string
 	if machine.Starved() && errors.Is(err, context.DeadlineExceeded) {
 		brokenBounds, err = append(brokenBounds, err.Error()), nil
 	}
-	if !machine.Starved() || len(violations) > 0 || len(brokenBounds) == 0 {
+	if !machine.Starved() || len(violations) > 0 || len(brokenBounds) == 0 || err != nil {
 		return cmp.Or(conclude(violations, brokenBounds), err)
 	}
 	for _, bound := range brokenBounds {

@@ -104,7 +104,7 @@ func (t *trialFlags) join() *cobra.Command {
 		starvation := testbed.WatchStarvation()
 		report, err := trials.Join(ctx, c, megabytes<<20, delay, clients, progressWriter())
 		if err != nil {
-			return err
+			return concludeTimed(starvation(), deaths(c), nil, err)
 		}
 		printf("a new member %v away had %d MB of state %v after it was added, and voted after %v\n",
 			delay, megabytes, report.Received.Round(time.Millisecond), report.Voted.Round(time.Millisecond))

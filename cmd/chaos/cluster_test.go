@@ -20,5 +20,6 @@ func TestStarvationExcusesOnlyWhatWasLate(t *testing.T) {
 	require.Equal(t, late, concludeTimed(quiet, nil, nil, late))
 	require.Equal(t, failed, concludeTimed(starved, some, some, late))
 	require.Equal(t, io.EOF, concludeTimed(starved, nil, nil, io.EOF))
+	require.Equal(t, failed, concludeTimed(starved, nil, some, io.EOF))
 	require.NoError(t, concludeTimed(starved, nil, nil, nil))
 }

@@ -130,10 +130,10 @@ func TestAChangeSelectsThePartsThatDependOnIt(t *testing.T) {
 		listed, _ := c.run("--list changed HEAD | cut -d : -f 2")
 		return strings.Fields(listed)
 	}
-	const fieldOfTheStatus = `raft/status.go server/call.go server/query.go daemon/view.go wire/view.go wire/draw_test.go
+	const fieldOfTheStatus = `raft/status.go server/call.go server/inspect.go daemon/view.go wire/view.go wire/draw_test.go
 		wire/lockd/v1/lockd.proto wire/lockdv1/lockd.pb.go examples/nodejs/lockd.proto docs/reference/lockd.md
 		internal/product/overview/warnings.go cmd/lockd/command_status.go cmd/lockd/command_status_test.go`
-	require.Equal(t, strings.Fields("site webpage generated modules kubernetes pages released profiles"),
+	require.Equal(t, strings.Fields("site webpage generated modules kubernetes pages clients released profiles"),
 		selected(fieldOfTheStatus))
 	c.shell("rm -r .ci/slow && git checkout -q .ci/slow/storage") // fewer parts are listed sooner
 	for _, storage := range []string{"wal/os_direct_linux.go", "daemon/disk.go", "daemon/saver.go"} {

@@ -236,7 +236,7 @@ func (t *trial) observe(ctx context.Context, name string, act func() error) erro
 			t.noteLoss(fmt.Errorf("%s: the bystander on %s has lost its lock: %w", name, b.protocol, err))
 		}
 	}
-	if len(t.Violations)+len(t.Late) > 0 {
+	if len(t.Violations) > 0 || len(t.Late) > 0 && err == nil {
 		return errViolated
 	}
 	if err != nil {
