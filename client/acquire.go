@@ -148,6 +148,7 @@ func (m *Mutex) ask(ctx context.Context, wait, asked time.Duration) error {
 		return denial.about(operation, m.name)
 	}
 	var a *attempt
+	margin := m.margin()
 	limited := wait == lockfsm.Forever && asked != wait && m.session.client.mayLimitWaits()
 	if limited {
 		a = m.session.attempt(m, wait, asked)
@@ -170,7 +171,7 @@ func (m *Mutex) ask(ctx context.Context, wait, asked time.Duration) error {
 	case a.yielded != nil:
 		return a.yielded
 	case timedOut(event) && asked != wait:
-		return m.awaitDeadline(ctx)
+		return m.awaitDeadline(ctx, max(margin, m.margin())) // round trips may have become shorter since
 	case !granted && limited && mayBeUnknownRequest(m.outcome(operation, event)): // an older cluster has taken over
 		m.session.client.waitLimits.inForce.Store(false)
 		return errAskAgain

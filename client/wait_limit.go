@@ -41,10 +41,10 @@ func (m *Mutex) margin() time.Duration {
 
 // awaitDeadline keeps a caller until its deadline, after the servers have ended its wait. It returns errAskAgain if the
 // clocks disagree: far more than the margin is left, or ctx outlives its deadline, as one of a fake clock does.
-func (m *Mutex) awaitDeadline(ctx context.Context) error {
+func (m *Mutex) awaitDeadline(ctx context.Context, margin time.Duration) error {
 	deadline, _ := ctx.Deadline()
 	left := time.Until(deadline)
-	if left > 2*m.margin() {
+	if left > 2*margin {
 		return errAskAgain
 	}
 	select {

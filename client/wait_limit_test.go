@@ -35,6 +35,25 @@ func TestAWaitGoesOnIfTheServersClockRunsAhead(t *testing.T) {
 	})
 }
 
+func TestACallerDoesNotQueueAgainBecauseRoundTripsHaveBecomeShorter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		holder, mutex := open(t, c.client()).Mutex("a"), open(t, c.client()).Mutex("a")
+		require.NoError(t, holder.Lock(t.Context()))
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		roundTrip, ended := &mutex.session.client.roundTrips.median, make(chan error)
+		roundTrip.Store(int64(150 * time.Millisecond))
+		go func() { ended <- mutex.Lock(ctx) }()
+		<-time.After(1600 * time.Millisecond)
+		roundTrip.Store(0)
+		c.advance(1600 * time.Millisecond)
+		synctest.Wait()
+		require.NoError(t, holder.Unlock(t.Context()))
+		require.ErrorIs(t, <-ended, context.DeadlineExceeded)
+	})
+}
+
 func TestADeadlineIsAWaitLimitWhileTheClusterSupportsThat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 2)
