@@ -108,7 +108,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - run: go run ./cmd/chaos mutants --correct --from "${GITHUB_RUN_ID}0000" --seeds 2000
+      - run: go run ./cmd/chaos mutants --correct --from "${GITHUB_RUN_ID}0000" --seeds 2000 --turn "$GITHUB_RUN_ID" --time-limit 70m
 
   cluster:
     if: github.event_name != 'push'

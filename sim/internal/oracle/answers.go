@@ -46,7 +46,8 @@ func (j *Judge) wrongIn(m *process, c *call, answer server.Answer) string {
 		return j.wrongRevoked(c.Request.(lockfsm.Revoke), a)
 	case server.Watched: // the watcher that has asked has the rest checked
 		progress := a.Reset == 0 && !a.Synced && len(a.Events) == 0
-		return unless(!progress || m.server.Machine().Revision() >= c.applied+c.behind, "it has lacked committed entries all the while")
+		lags := m.server.Machine().Revision() < c.applied+c.behind && m.server.Behind() > 0 // a late heartbeat may lower that
+		return unless(!progress || !lags, "it has lacked committed entries all the while")
 	case server.HistoryListed:
 		return "" // the watcher that has asked has it checked
 	case server.Transferred:
