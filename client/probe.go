@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
 )
@@ -11,8 +12,8 @@ import (
 // A request that waits for a lock is not answered until its grant, and with a long TTL no renewal shows in time that
 // its server has stopped or is cut off. So a stream that has been quiet probes its server.
 const (
-	// probeAfter is how long a stream with waiting requests may be quiet; other streams have pingAfter. Renewals at the
-	// default TTL come more often, so they need no probe.
+	// probeAfter is how long a stream with waiting requests or releases may be quiet; other streams have pingAfter.
+	// Renewals at the default TTL come more often, so they need no probe.
 	probeAfter = 3500 * time.Millisecond
 	// A probe's timeout follows the time that the server takes to answer, within these bounds.
 	minProbeTimeout, maxProbeTimeout = time.Second, 16 * time.Second
@@ -86,7 +87,7 @@ func (s *stream) probeIfQuiet() (failed bool) {
 		return p.ticks == probeTicks
 	}
 	patience, timeout := probeAfter, s.link.probeTimeout.Limit()
-	if s.waits == 0 {
+	if s.waits == 0 && !s.givesBack() {
 		patience, timeout = pingAfter, max(timeout, pingTimeout)
 	}
 	if left := patience - time.Since(p.heardAt); left > 0 {
@@ -97,6 +98,17 @@ func (s *stream) probeIfQuiet() (failed bool) {
 	p.tick, p.ticks = timeout/probeTicks, 0
 	p.timer.Reset(p.tick)
 	wakeUp(s.wake)
+	return false
+}
+
+// givesBack reports whether a pending call frees a lock, for which other clients may be waiting.
+func (s *stream) givesBack() bool {
+	for _, call := range s.pending {
+		switch call.command.(type) {
+		case lockfsm.Release, lockfsm.Cancel, lockfsm.Close:
+			return true
+		}
+	}
 	return false
 }
 

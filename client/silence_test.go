@@ -66,6 +66,18 @@ func waitAtASilentLeader(t *testing.T, ttl time.Duration, leaderIsEndpoint bool,
 	require.Less(t, time.Since(began), 5*time.Second)
 }
 
+func TestAReleaseLeavesASilentConnectionWithinFiveSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := lockdtest.Start(t)
+		lock, err := cluster.Client().Locks(client.TTL(time.Hour)).Lock(t.Context(), "a")
+		require.NoError(t, err)
+		cluster.Network.Host("127.0.0.1").Sever(true, func() bool { return true })
+		began := time.Now()
+		require.NoError(t, lock.Unlock(t.Context()))
+		require.Less(t, time.Since(began), 5*time.Second)
+	})
+}
+
 func TestAMemberThatHasBecomeSlowIsNotDroppedAgainAndAgain(t *testing.T) {
 	forEachChannel(t, func(t *testing.T, options []client.Option) {
 		synctest.Test(t, func(t *testing.T) {
