@@ -68,10 +68,13 @@ func waitAtASilentLeader(t *testing.T, ttl time.Duration, leaderIsEndpoint bool,
 
 func TestAReleaseLeavesASilentConnectionWithinFiveSeconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cluster := lockdtest.Start(t)
+		cluster := lockdtest.StartThree(t)
 		lock, err := cluster.Client().Locks(client.TTL(time.Hour)).Lock(t.Context(), "a")
 		require.NoError(t, err)
-		cluster.Network.Host("127.0.0.1").Sever(true, func() bool { return true })
+		leader, host := cluster.Nodes[cluster.Leader()].ClientAddress(), cluster.Network.Host("127.0.0.1")
+		synctest.Wait()
+		remote, i := host.Connections(), -1
+		host.Sever(true, func() bool { i++; return remote[i].String() == leader })
 		began := time.Now()
 		require.NoError(t, lock.Unlock(t.Context()))
 		require.Less(t, time.Since(began), 5*time.Second)
