@@ -271,18 +271,23 @@ func TestALinkThatWorksIsKept(t *testing.T) {
 	}
 }
 
-// The snapshot keeps Pings and Pongs waiting for much longer than the timeouts.
+// The snapshot keeps Pings and Pongs waiting for much longer than the timeouts. Each member may exceed its first
+// timeout and each doubled one, but then the link has to stay up.
 func TestASnapshotGetsThroughAThinLink(t *testing.T) {
 	const chunk, chunks = 256 << 10, 32
-	for rate, redials := range map[int64]int32{256 << 10: 0, 8 << 10: 12} {
+	for rate, redials := range map[int64]int32{256 << 10: 0, 8 << 10: 2 * (1 + maxDoublings)} {
 		t.Run(fmt.Sprint(rate, " bytes a second"), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				a, b := startPingers(t, lockfsm.Newest, 0)
 				pingFor(5, a, b)
 				a.rate.Store(rate)
 				dials := a.dials.Load() + b.dials.Load()
+				var earlyDials int32
 				for began, sentAt := time.Now(), int32(0); b.data.Load() < chunks*chunk; pingFor(1, a, b) {
 					require.Less(t, time.Since(began), 2*time.Duration(chunks*chunk/rate)*time.Second)
+					if b.data.Load() < chunks*chunk/4 {
+						earlyDials = a.dials.Load() + b.dials.Load()
+					}
 					if a.peers.Load().Statistics()[0].Connected && a.dials.Load() != sentAt {
 						sentAt = a.dials.Load()
 						for range chunks - b.data.Load()/chunk {
@@ -290,7 +295,8 @@ func TestASnapshotGetsThroughAThinLink(t *testing.T) {
 						}
 					}
 				}
-				require.LessOrEqual(t, a.dials.Load()+b.dials.Load()-dials, redials)
+				require.LessOrEqual(t, earlyDials-dials, redials)
+				require.Equal(t, earlyDials, a.dials.Load()+b.dials.Load())
 			})
 		})
 	}
