@@ -133,7 +133,7 @@ func (w *workload) addAndRemove(f fault) {
 		return err
 	})
 	w.reach("removal")
-	time.Sleep(upTo(f.draws, time.Second))
+	bubble.Sleep(w.ctx, upTo(f.draws, time.Second))
 	defer w.cluster.turn.take()()
 	w.members.StopMember(id)
 	delete(w.members.Configs, id)
@@ -144,7 +144,7 @@ func (w *workload) handOver(f fault) {
 	if f.draws.Below(2) == 0 {
 		back := w.spawn(f.losePower)
 		defer func() { <-back }()
-		time.Sleep(upTo(f.draws, ms, time.Second))
+		bubble.Sleep(w.ctx, upTo(f.draws, ms, time.Second))
 	}
 	w.transfer(raft.ID(f.Server))
 }

@@ -10,6 +10,7 @@ import (
 
 	"lockd/client"
 	"lockd/fence"
+	"lockd/internal/harness/bubble"
 )
 
 // promise names an oracle. Each is a promise of the manual.
@@ -67,7 +68,7 @@ func (w *workload) work(duration time.Duration, grants ...*holder) {
 	for _, h := range grants {
 		w.enter(h)
 	}
-	time.Sleep(duration)
+	bubble.Sleep(w.ctx, duration)
 	w.holders.Lock()
 	defer w.holders.Unlock()
 	w.holders.working = slices.DeleteFunc(w.holders.working, func(h *holder) bool { return slices.Contains(grants, h) })
@@ -150,7 +151,7 @@ func (a *application) succeeded(ctx context.Context, call string, err error, exp
 func (a *application) mustReturn(ctx context.Context, grace time.Duration, call string) (returned func()) {
 	pending, returned := context.WithCancel(context.Background())
 	stop := context.AfterFunc(ctx, func() {
-		if time.Sleep(grace + ms); pending.Err() == nil && a.severity < harsh {
+		if bubble.Sleep(pending, grace+ms) && a.severity < harsh {
 			a.breaks(promptness, "%s of %s has not returned %v after its context has ended", call, a.owner, grace)
 		}
 	})

@@ -274,7 +274,7 @@ func (w *workload) shutDown() {
 	_ = w.operator.Close()
 	for id := raft.ID(1); id <= clusterSize; id++ {
 		for pause := 100 * ms; ; pause *= 2 {
-			time.Sleep(pause)
+			bubble.Sleep(context.Background(), pause)
 			_, metrics := w.web().send(context.Background(), id, false, "GET /metrics", "")
 			lines := strings.Split(metrics, "\n")
 			if slices.Contains(lines, "lockd_calls_open 0") && slices.Contains(lines, "lockd_client_streams 0") {
@@ -290,7 +290,7 @@ func (w *workload) shutDown() {
 }
 
 func (w *workload) checkDisconnected(hosts ...*bubble.Host) {
-	time.Sleep(100 * ms)
+	bubble.Sleep(context.Background(), 100*ms)
 	for _, host := range hosts {
 		if left := host.Connections(); len(left) > 0 {
 			w.breaks(cleanClose, "%s still has connections to %v", host.IP, left)
