@@ -236,20 +236,28 @@ func TestAWaitThatCanNotBeWithdrawnHasAnUnknownOutcome(t *testing.T) {
 	}
 }
 
-// The member still takes the leader for alive, but its hang-up does not arrive.
+// The member still takes the leader for alive, but its hang-up does not arrive, or is not committed in time.
 func TestAWithdrawalThatTheLeaderDoesNotConfirmHasAnUnknownOutcome(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := startCluster(t, 3)
-		leader, follower := c.leader(), c.follower()
-		session, _ := c.acquireThrough(c.clients[follower], "door")
-		waiting := c.waiting(follower, "door", session, 0, 0)
-		defer c.Host(follower).Cut(c.Host(leader))()
-		c.StopMember(follower)
-		err := (<-waiting).err
-		require.Equal(t, codes.Unknown, status.Code(err), err)
-		require.ErrorContains(t, err, "close the session")
-	})
+	for _, arrives := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := startCluster(t, 3)
+			leader, follower := c.leader(), c.follower()
+			session, _ := c.acquireThrough(c.clients[follower], "door")
+			waiting := c.waiting(follower, "door", session, 0, 0)
+			if arrives {
+				for id := range c.Members {
+					defer c.Disk(id).Slow(2 * time.Second)()
+				}
+			} else {
+				defer c.Host(follower).Cut(c.Host(leader))()
+			}
+			c.StopMember(follower)
+			err := (<-waiting).err
+			require.Equal(t, codes.Unknown, status.Code(err), err)
+			require.ErrorContains(t, err, "close the session")
+		})
+	}
 }
 
 func TestAWaiterWhoseSessionEndsIsToldSo(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -170,6 +172,21 @@ func TestASlowReaderDelaysNoOtherClient(t *testing.T) {
 			require.Equal(t, []wire.Reply{{ID: id, Answer: page}}, slow.receive())
 		}
 	})
+}
+
+// Otherwise its refusals would pile up in the member.
+func TestAClientThatReadsNoRepliesIsNotReadEither(t *testing.T) {
+	n, _, address := serveFramed(t, nil)
+	page := server.Listed{Locks: []lockfsm.LockView{{Name: "film", Value: make([]byte, 1<<20)}}}
+	n.always = func(server.Request) server.Answer { return page }
+	client := dialFramed(t, address, nil)
+	frame := framedCalls(t, wire.Call{ID: 1, Request: server.List{}}, wire.Call{ID: 2, Request: server.List{Prefix: strings.Repeat("a", 16<<10)}})
+	var err error
+	for sent := 0; err == nil && sent < 128<<20; sent += len(frame) { // more than sockets hold
+		require.NoError(t, client.SetWriteDeadline(time.Now().Add(500*time.Millisecond)))
+		_, err = client.Write(frame)
+	}
+	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
 }
 
 func TestAnswersGivenBeforeTheNodeStopsArriveOnAFramedConnection(t *testing.T) {

@@ -36,6 +36,7 @@ type pinger struct {
 	silentUpTo  atomic.Int32 // connections up to this dial deliver nothing
 	silentOnly  atomic.Int32 // and so does this one
 	timedOut    atomic.Int32 // the kernel has closed this one, because nothing was acknowledged
+	stuck       atomic.Int32 // writes to this one block until it is closed
 	rate        atomic.Int64 // bytes in a second; zero: no limit
 	pongs, data atomic.Int64
 }
@@ -67,6 +68,12 @@ func (c *proxied) SetWriteDeadline(at time.Time) error {
 func (c *proxied) Write(data []byte) (int, error) {
 	if c.dial <= c.by.silentUpTo.Load() || c.dial == c.by.silentOnly.Load() {
 		return len(data), nil
+	}
+	for c.dial == c.by.stuck.Load() {
+		<-time.After(100 * time.Millisecond)
+		if _, err := c.Conn.Write(nil); err != nil {
+			return 0, err
+		}
 	}
 	if c.dial == c.by.timedOut.Load() {
 		return 0, syscall.ETIMEDOUT
@@ -149,6 +156,17 @@ func TestASilentLinkIsDialledAgain(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestALinkWhoseWriteBlocksIsDialledAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := startPingers(t, lockfsm.Newest, 0)
+		pingFor(5, a, b)
+		a.stuck.Store(a.dials.Load())
+		before := a.pongs.Load()
+		pingFor(10, a, b)
+		require.Greater(t, a.pongs.Load(), before)
+	})
 }
 
 // The tunnels have closed their far ends, and still accept the bytes of the senders.

@@ -76,6 +76,8 @@ func TestAHaltedHostResetsAndRefusesAndOneThatIsCutOffIsSilent(t *testing.T) {
 		b.Halt()
 		_, err := io.ReadAll(atA)
 		require.ErrorIs(t, err, errReset)
+		_, err = atA.Write([]byte("x"))
+		require.ErrorIs(t, err, errReset)
 		_, err = a.Dial(t.Context(), address)
 		require.ErrorIs(t, err, errRefused)
 		b.Cut(a)

@@ -52,7 +52,7 @@ func (c *conn) Read(into []byte) (int, error) {
 			return 0, net.ErrClosed
 		case hasPassed(c.deadline):
 			return 0, os.ErrDeadlineExceeded
-		case c.isOnItsWay() && hasPassed(c.arriving[0].at):
+		case c.hasArrived():
 			return c.take(into)
 		}
 		c.setTimer()
@@ -63,6 +63,8 @@ func (c *conn) Read(into []byte) (int, error) {
 func hasPassed(at time.Time) bool { return !at.IsZero() && !time.Now().Before(at) }
 
 func (c *conn) isOnItsWay() bool { return len(c.arriving) > 0 && c.inbound.cuts == 0 }
+
+func (c *conn) hasArrived() bool { return c.isOnItsWay() && hasPassed(c.arriving[0].at) }
 
 func (c *conn) take(into []byte) (int, error) {
 	next := &c.arriving[0]
@@ -88,11 +90,15 @@ func (c *conn) setTimer() {
 func (c *conn) Write(data []byte) (int, error) {
 	c.changed.L.Lock()
 	defer c.changed.L.Unlock()
-	if c.closed {
+	switch {
+	case c.closed:
 		return 0, net.ErrClosed
-	}
-	if hasPassed(c.writeDeadline) {
+	case hasPassed(c.writeDeadline):
 		return 0, os.ErrDeadlineExceeded
+	case c.hasArrived() && c.arriving[0].end == errReset:
+		return 0, errReset
+	case len(data) == 0:
+		return 0, nil
 	}
 	n := c.host.network
 	n.digest = n.digest.Word(uint64(time.Now().UnixNano())).Bytes(data)
