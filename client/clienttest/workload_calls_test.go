@@ -194,7 +194,11 @@ func (a *application) awaitTurn(ctx context.Context, work time.Duration) {
 
 // crowd now and then brings more callers with a deadline than the lock can serve.
 func (a *application) crowd(load context.Context, d draw.Draws) {
-	if d.Below(60) != 0 {
+	oneIn, checksBacklog := 60, a.quotas && a.severity == calm
+	if checksBacklog {
+		oneIn = 5
+	}
+	if d.Below(oneIn) != 0 {
 		return
 	}
 	var callers sync.WaitGroup
@@ -206,7 +210,7 @@ func (a *application) crowd(load context.Context, d draw.Draws) {
 			a.awaitTurn(ctx, 50*ms)
 		})
 	}
-	if a.quotas && a.severity == calm {
+	if checksBacklog {
 		backlog := slices.DeleteFunc(a.log.places(), func(e lockEvent) bool { return e.name != turns || e.owner != a.owner || e.token != 0 })
 		if a.reach("backlog"); len(backlog) > waiterQuota/2+1 {
 			a.breaks(fairness, "%s has %d places for one lock, of a quota of %d", a.owner, len(backlog), waiterQuota)

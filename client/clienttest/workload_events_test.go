@@ -167,16 +167,18 @@ func (w *workload) checkGrantIsLogged(h *holder) {
 }
 
 // watch reads slowly at times, and resumes from its cursor. From each "synced" on, it must get what the log has.
+// One that outlasts the faults must catch up.
 func (a *application) watch(load context.Context, d draw.Draws) {
 	next := -1 // the index in the log of the next event; negative: it is not synced
 	for cursor := ""; load.Err() == nil && !a.closed.Load(); {
-		ctx, cancel := context.WithTimeout(load, upTo(d, time.Second, 10*time.Second))
+		ctx, cancel := context.WithTimeout(a.ctx, upTo(d, time.Second, time.Second, 10*time.Second, time.Hour))
 		call := map[bool]string{true: "watch", false: "resumed watch"}[cursor == ""]
 		for e, err := range a.client.Watch(ctx, "", client.WatchFrom(cursor)) {
 			if a.succeeded(ctx, call, err) {
 				cursor, next = e.Cursor, a.checkWatched(e, next)
 			}
-			if d.Below(100) == 0 && bubble.Sleep(ctx, upTo(d, time.Second)) && d.Below(2) == 0 {
+			caughtUp := load.Err() != nil && next == len(a.log.all())
+			if caughtUp || d.Below(100) == 0 && bubble.Sleep(ctx, upTo(d, time.Second)) && d.Below(2) == 0 {
 				break
 			}
 		}
@@ -187,6 +189,9 @@ func (a *application) watch(load context.Context, d draw.Draws) {
 func (w *workload) checkWatched(e client.Event, next int) int {
 	switch {
 	case e.Kind == client.EventReset:
+		if next >= 0 && e.Cause == "start" {
+			w.breaks(completeness, "a watch has lost its cursor")
+		}
 		return -1
 	case e.Kind == client.EventSynced && next < 0:
 		return len(w.log.where(func(logged lockEvent) bool { return logged.revision <= e.Revision }))

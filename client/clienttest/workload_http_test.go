@@ -69,7 +69,7 @@ func (h httpCaller) post(d draw.Draws, halfway bool, path, format string, argume
 	defer cancel()
 	to, body := raft.ID(1+d.Below(clusterSize)), fmt.Sprintf(format, arguments...)
 	code, text := h.send(ctx, to, halfway, "POST "+path, body)
-	h.story.detail("member %d answers %s %s with %d %s", to, path, body, code, text)
+	h.story.detail("member %d answers %s %s with status %d %.120s", to, path, body, code, text)
 	switch {
 	case code == 0:
 	case json.Unmarshal([]byte(text), &a) != nil:

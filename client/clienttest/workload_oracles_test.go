@@ -48,6 +48,16 @@ type holder struct {
 
 func (h *holder) believes() bool { return h.lease.Err() == nil }
 
+// wasTold does not call Err, which would look at the clock and end the context by itself.
+func (h *holder) wasTold() bool {
+	select {
+	case <-h.lease.Done():
+		return true
+	default:
+		return false
+	}
+}
+
 func (h *holder) String() string {
 	return fmt.Sprintf("%q with token %d", fence.SeatKey(h.name, h.seat), h.token)
 }
@@ -75,6 +85,7 @@ func (w *workload) work(duration time.Duration, grants ...*holder) {
 }
 
 func (w *workload) enter(h *holder) {
+	_ = h.lease.Done() // as a caller does who waits for the end
 	w.checkGrantIsLogged(h)
 	w.holders.Lock()
 	defer w.holders.Unlock()
@@ -101,8 +112,8 @@ func (w *workload) checkEnd(e lockEvent) {
 	w.holders.Lock()
 	defer w.holders.Unlock()
 	for _, h := range w.holders.working {
-		if h.token == e.token && !h.shared && h.believes() {
-			w.breaks(exclusion, "a caller believes in a grant that has ended: %+v", e)
+		if h.token == e.token && !h.shared && !h.wasTold() {
+			w.breaks(exclusion, "a grant has ended before the context of its caller: %+v", e)
 		}
 	}
 }

@@ -75,6 +75,8 @@ const (
 	harsh                 // any faults at once
 )
 
+func (s severity) String() string { return []string{"calm", "mild", "harsh"}[s] }
+
 // settings hold for a whole run. They come from the seed, so shrinking does not change what the oracles demand.
 type settings struct {
 	severity         severity
@@ -173,11 +175,12 @@ func (w *workload) setUp() {
 		w.plan.Clients = 4
 		w.plan.Faults = w.drawFaults()
 	}
-	for number := range 4 {
+	require.Equal(w, 4, w.plan.Clients, "the clients of the schedule")
+	for number := range w.plan.Clients {
 		w.copies = append(w.copies, w.newCopy(number+1, nil))
 	}
 	w.story.restart()
-	w.story.highlight("%+v", w.settings)
+	w.story.highlight("a %v run with %+v", w.severity, w.settings)
 }
 
 func (w *workload) run() {
