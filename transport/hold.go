@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"lockd/lockfsm"
+	"lockd/raft"
 	"lockd/server"
 	"lockd/wire"
 	"lockd/wire/lockdv1"
@@ -46,7 +47,7 @@ func (s holdService) plainError(ctx context.Context, err error) error {
 		return unsupportedError(codes.Unimplemented, leaderTooOld) // gRPC there knows no such service or method
 	case refusal.GetReason() != lockdv1.Refusal_NOT_LEADER || isRelayed(ctx):
 		return err
-	case refusal.GetLeaderId() != 0 && s.clusterIsOld(ctx):
+	case refusal.GetLeaderId() != 0 && s.isOld(ctx, raft.ID(refusal.GetLeaderId())):
 		return unsupportedError(codes.Unimplemented, fmt.Sprintf("the call needs a cluster version that is not yet in "+
 			"force, and could not be relayed to the leader, member %d. If that runs 0.1.0, upgrade it; otherwise try again",
 			refusal.GetLeaderId()))
@@ -54,7 +55,12 @@ func (s holdService) plainError(ctx context.Context, err error) error {
 	return refuse(server.NotLeader, "this member reaches no leader: ask another one")
 }
 
-func (s holdService) clusterIsOld(ctx context.Context) bool {
+// isOld reports whether the leader may not know Hold. This member's version alone does not tell, because it is low
+// after each start until the log is applied.
+func (s holdService) isOld(ctx context.Context, leader raft.ID) bool {
+	if peers := s.clients.config.Peers; peers != nil && peers.supportedBy(leader) >= lockfsm.HoldVersion {
+		return false
+	}
 	own, err := s.clients.Status(ctx, &lockdv1.StatusRequest{})
 	return err == nil && own.GetVersion() < uint32(lockfsm.HoldVersion)
 }

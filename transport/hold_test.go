@@ -2,6 +2,7 @@ package transport
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
@@ -46,5 +47,19 @@ func TestARefusedHoldNamesTheUpgradeAndNoOtherAddress(t *testing.T) {
 			require.Equal(t, lockdv1.Result_UNSUPPORTED, wire.RefusalIn(err).GetResult().GetStatus(), name)
 		}
 		require.Empty(t, wire.RefusalIn(err).GetLeaderHttp(), name)
+	}
+}
+
+// Clients don't repeat a call that is refused as unsupported.
+func TestAMemberThatHasNotAppliedItsLogDoesNotCallTheLeaderOld(t *testing.T) {
+	for supports, code := range map[lockfsm.Version]codes.Code{lockfsm.Oldest: codes.Unimplemented, lockfsm.Newest: codes.Unavailable} {
+		synctest.Test(t, func(t *testing.T) {
+			a, b := startPingers(t, supports, 0)
+			pingFor(2, a, b)
+			node := func(calls []Call) { calls[0].Caller.Answer(server.Inspected{Version: lockfsm.Oldest}, wire.Address{}) }
+			service := holdService{clients: &Clients{config: ClientsConfig{Call: node, Peers: a.peers.Load()}}}
+			err := service.plainError(t.Context(), refusalError(server.Refusal{Reason: server.NotLeader, Leader: b.id}))
+			require.Equal(t, code, status.Code(err), err)
+		})
 	}
 }

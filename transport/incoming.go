@@ -10,6 +10,7 @@ import (
 
 	"lockd/internal/product/connlimit"
 	"lockd/internal/product/socket"
+	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wire"
 )
@@ -91,7 +92,8 @@ func (p *Peers) removeInbound(member raft.ID, connection net.Conn) bool {
 	if last.connection != connection {
 		return false
 	}
-	p.inbound[member] = inbound{arrival: last.arrival, twins: last.twins}
+	last.connection = nil
+	p.inbound[member] = last
 	return true
 }
 
@@ -113,7 +115,7 @@ func (p *Peers) replaceInbound(hello wire.Hello, connection net.Conn, arrival ui
 		p.config.Logger.Error("two processes are the same member, and disconnect each other: stop the one that runs on a copy of the data directory",
 			"peer", uint64(hello.From), "one", other, "other", process)
 	}
-	p.inbound[hello.From] = inbound{connection, arrival, before.twins}
+	p.inbound[hello.From] = inbound{connection, arrival, before.twins, hello.Supports}
 	return true
 }
 
@@ -123,11 +125,19 @@ func (p *Peers) hasInbound(member raft.ID) bool {
 	return p.inbound[member].connection != nil
 }
 
+// supportedBy returns the latest version that a member can read, by its last hello, or zero if there was none.
+func (p *Peers) supportedBy(member raft.ID) lockfsm.Version {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	return p.inbound[member].supports
+}
+
 // inbound is the connection on which a member sends.
 type inbound struct {
 	connection net.Conn // nil: closed
 	arrival    uint64
 	twins      twins
+	supports   lockfsm.Version
 }
 
 // incoming is the receiving half of a connection.
