@@ -193,6 +193,7 @@ func (w *workload) reset(f fault) {
 func (w *workload) silence(f fault) {
 	name, host := f.member()
 	w.story.highlight("connections of %s go silent", name)
+	w.silenced.Store(f.Server, time.Now())
 	if host.Sever(true, f.someOrAll()); w.severity == mild {
 		ctx, cancel := context.WithTimeout(w.ctx, client.DefaultTTL)
 		defer cancel()

@@ -118,16 +118,27 @@ func (w *workload) checkEnd(e lockEvent) {
 	}
 }
 
-// maxIdle allows for grants to callers who have just given up. After a mild fault, a waiter may also take five seconds
-// to leave a silent leader.
-var maxIdle = [...]time.Duration{calm: time.Second, mild: 7 * time.Second}
+// maxIdle allows for grants to callers who have just given up. After a mild fault, a client may also take five seconds
+// to leave each silent member. It may meet several, because it notices the silence of an unused connection only later.
+func (w *workload) maxIdle(since time.Time) time.Duration {
+	if w.severity == calm {
+		return time.Second
+	}
+	var silent time.Duration
+	for _, at := range w.silenced.Range {
+		if since.Sub(at.(time.Time)) < 15*time.Second {
+			silent++
+		}
+	}
+	return 2*time.Second + max(silent, 1)*5*time.Second
+}
 
 // countTurns adds to the numbers of callers that wait for the lock "turns", and that use it.
 func (w *workload) countTurns(waiting, using int) {
 	h := &w.holders
 	h.Lock()
 	defer h.Unlock()
-	if idle := time.Since(h.idleSince); !h.idleSince.IsZero() && w.severity < harsh && !w.hasLimits() && idle > maxIdle[w.severity] {
+	if idle := time.Since(h.idleSince); !h.idleSince.IsZero() && w.severity < harsh && !w.hasLimits() && idle > w.maxIdle(h.idleSince) {
 		w.breaks(noIdleLock, "callers have waited for %v while nobody worked under %q", idle, turns)
 	}
 	if h.waiting, h.using = h.waiting+waiting, h.using+using; h.waiting == 0 || h.using > 0 {

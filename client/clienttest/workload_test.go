@@ -109,6 +109,7 @@ type workload struct {
 	operator    *client.Client
 	maintenance turn     // is taken by faults that must begin and end in a healthy cluster
 	running     sync.Map // the present *application by its machine
+	silenced    sync.Map // by member, when its connections last went silent
 	log         eventLog
 	holders     holders
 }
