@@ -30,7 +30,6 @@ type leaderState struct {
 	leasesVoid     bool          // a follower was told to campaign: no promise counts any more in this term
 
 	transfer     *transfer
-	stall        stall
 	slowerSince  time.Duration // since when another leader would be clearly faster; zero: none would
 	settledUntil time.Duration // before that, leadership is not handed to a faster member
 

@@ -34,34 +34,12 @@ func (n *Node) stalled() bool { return n.syncing() >= n.ElectionTime()/2 }
 // cluster.
 func (n *Node) transferFromStalledDisk() {
 	syncing := n.syncing()
-	if syncing < n.config.ElectionTimeout/4 || n.lead.transfer != nil {
+	if syncing < n.config.ElectionTimeout/2 || n.lead.transfer != nil {
 		return
 	}
 	to := n.lead.peer(n.transferTarget())
-	if to == nil || !n.observeStall(to) || syncing < n.config.ElectionTimeout/2 {
-		return
-	}
-	if n.recentlyActive(to) && !n.inTransferBackoff(to) && syncing >= 3*cmp.Or(n.syncOf(to.id), n.syncOf(n.id)) {
+	if to != nil && n.recentlyActive(to) && !n.inTransferBackoff(to) && to.match > n.disk.stable &&
+		syncing >= 3*cmp.Or(n.syncOf(to.id), n.syncOf(n.id)) {
 		n.startTransfer(to.id, reasonStalled)
 	}
-}
-
-// stall is what a leader has observed at its heartbeats while its disk is at work on one slow record.
-type stall struct {
-	record    uint64
-	sent      Index // the last entry that followers could have when the stall was noticed
-	overtaken bool  // at the last heartbeat, a follower had made it durable
-}
-
-// observeStall is called at each heartbeat of a stall, and reports whether p's disk works meanwhile. To be ahead is not
-// enough if both members share a disk: it may have stopped between their fsyncs, and when it comes back, one of them
-// finishes first. So p must have finished all that it was sent, and a heartbeat ago.
-func (n *Node) observeStall(p *peer) (works bool) {
-	s := &n.lead.stall
-	if record := n.disk.pending[0].sequence; s.record != record {
-		*s = stall{record: record, sent: max(n.lastSendable(), n.disk.stable+1)}
-	}
-	before := s.overtaken
-	s.overtaken = p.match >= s.sent
-	return before && s.overtaken
 }

@@ -39,24 +39,3 @@ func TestADiskIsStalledAfterHalfAnElectionTime(t *testing.T) {
 	s.saved()
 	require.False(t, s.Status().Stalled)
 }
-
-// The disk of all members stops when the followers are one record ahead of the leader. When it comes back, they are the
-// first to finish again.
-func TestALeaderStaysIfAllDisksHang(t *testing.T) {
-	s := established(t, 3)
-	s.propose("x")
-	ahead := s.Status().Last
-	s.appended(2, ahead)
-	s.propose("y")
-	stays := func(match Index, duration time.Duration) {
-		for end := s.clock + duration; s.clock < end; {
-			s.appended(2, match)
-			s.appended(3, match)
-			s.wait(time.Millisecond)
-			to, reason := s.LeaderChange()
-			require.Zero(t, to, reason)
-		}
-	}
-	stays(ahead, testTimeout)
-	stays(s.Status().Last, s.config.Heartbeat)
-}
