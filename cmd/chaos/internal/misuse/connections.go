@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -80,7 +81,7 @@ func failingCommand(int) server.Request {
 
 // repeat practices the habit until ctx ends. Being cut off is what such a client has to expect, so it fails only if the
 // habit has never succeeded.
-func (h habit) repeat(ctx context.Context, member *trials.Node) error {
+func (h habit) repeat(ctx context.Context, member *trials.Node, repetitions *atomic.Int64) error {
 	var open []context.CancelFunc
 	failure := context.DeadlineExceeded
 	for pause(ctx, h.interval) {
@@ -90,6 +91,7 @@ func (h habit) repeat(ctx context.Context, member *trials.Node) error {
 		}
 		connection, hangUp := context.WithCancel(ctx)
 		open = append(open, hangUp)
+		repetitions.Add(1)
 		if err := h.once(connection, member); failure != nil {
 			failure = err
 		}

@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"lockd/client"
@@ -106,6 +107,7 @@ type trial struct {
 	progress   io.Writer
 	bystanders []*bystander
 	kept       []lockfsm.SessionID // the sessions that keep the state full
+	repeated   atomic.Int64        // how often the habit of this turn was practiced
 }
 
 // errViolated ends the trial early: a member has exited, or a bystander has lost its lock.
@@ -160,15 +162,20 @@ func withDeadline(ctx context.Context, err error) error {
 }
 
 func (t *trial) abuseConnections(ctx context.Context) error {
+	var paced []habit
 	for _, h := range habits {
 		if err := t.observe(ctx, h.name, func() error { return t.practice(ctx, h) }); err != nil {
 			return err
 		}
+		// On a slow machine a repetition takes longer than the pause before it. With only its pauses stretched, the
+		// habit would have twice its share of the last turn.
+		h.interval = turn * time.Duration(len(t.cluster.Nodes)) / time.Duration(t.repeated.Swap(0))
+		paced = append(paced, h)
 	}
 	if err := t.observe(ctx, "snapshots among leaked connections", func() error { return t.snapshotWhileLeaking(ctx) }); err != nil {
 		return err
 	}
-	return t.observe(ctx, "all these habits at once", func() error { return t.practice(ctx, habits...) })
+	return t.observe(ctx, "all these habits at once", func() error { return t.practice(ctx, paced...) })
 }
 
 // snapshotWhileLeaking goes on until the members have written snapshots while they were short of descriptors.
@@ -197,7 +204,7 @@ func (t *trial) practice(ctx context.Context, habits ...habit) error {
 	for i := range errs {
 		h, member := habits[i%len(habits)], t.cluster.Nodes[i/len(habits)]
 		h.interval *= count
-		running.Go(func() { errs[i] = h.repeat(ctx, member) })
+		running.Go(func() { errs[i] = h.repeat(ctx, member, &t.repeated) })
 	}
 	running.Wait()
 	return errors.Join(errs...)
