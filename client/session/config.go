@@ -32,8 +32,8 @@ type Config struct {
 	Drift     int64         // largest error of any clock's rate, in parts per Million: 1 to half a million
 
 	// Resend is how long the first attempt of a request may stay unanswered before it is repeated. The timeout doubles
-	// with each attempt, up to a quarter of the lease. The session lengthens it when an answer shows that it was too
-	// short, and shortens it again when answers come quickly.
+	// each time it runs out, up to a quarter of the lease. The session lengthens it when an answer shows that it was
+	// too short, and shortens it again when answers come quickly.
 	Resend time.Duration
 	// Pause is the initial backoff of a session that knows no leader or was refused for lack of capacity. It grows up
 	// to LongestPause. Each pause is drawn between half and all of that time.

@@ -81,7 +81,7 @@ func (s *Session) restartRenewal(r *request) {
 	s.numbers++
 	r.number = s.numbers
 	s.agenda.byNumber[r.number] = r
-	r.attempt = 0
+	r.attempt, r.timeouts = 0, 0
 	r.maybeExecuted = false
 }
 

@@ -16,6 +16,7 @@ type request struct {
 	lock     *lock            // of an Acquire, Release or Cancel
 
 	attempt       uint64        // attempts so far
+	timeouts      int           // attempts that have timed out
 	firstSent     time.Duration // time of the first attempt
 	endpoint      Endpoint      // of the latest attempt
 	inFlight      bool          // the latest attempt may still be answered
@@ -68,6 +69,9 @@ func (r *request) renews() bool {
 // resendAt gives the latest attempt up and schedules the next one. maybeExecuted tells whether that attempt may have
 // been executed.
 func (s *Session) resendAt(r *request, due time.Duration, maybeExecuted bool) {
+	if r.inFlight && r.due <= s.now {
+		r.timeouts++
+	}
 	r.inFlight = false
 	r.maybeExecuted = r.maybeExecuted || maybeExecuted
 	r.due = due
@@ -166,9 +170,10 @@ func (s *Session) send(r *request) {
 	})
 }
 
-// answerTimeout is how long the latest attempt may stay unanswered.
+// answerTimeout is how long the latest attempt may stay unanswered. Refused attempts don't lengthen it: an election
+// causes many within a moment, and a silent member would then keep the request for a quarter of the lease.
 func (s *Session) answerTimeout(r *request) time.Duration {
-	doublings, longest := min(r.attempt-1, 10), s.lease.length/4
+	doublings, longest := min(r.timeouts, 10), s.lease.length/4
 	return max(1, min(s.resend<<doublings, longest))
 }
 

@@ -68,6 +68,19 @@ func TestAFailedEndpointIsSkippedEveryOtherRound(t *testing.T) {
 	}
 }
 
+func TestRefusalsDuringAnElectionDoNotLengthenTheWaitAtASilentMember(t *testing.T) {
+	s := opened(t, 3)
+	s.step(Acquire{Handle: 1, Name: "a"})
+	s.step(Acquire{Handle: 2, Name: "b"})
+	timeout := s.session.Deadline() - s.now
+	for range 4 {
+		s.refuse(s.sent()[0], NotLeader, Nowhere)
+		s.pass(s.session.Deadline())
+	}
+	require.Len(t, s.sent(), 2)
+	require.Equal(t, timeout, s.session.Deadline()-s.now)
+}
+
 // A waiting Acquire has no timeout while renewals through the same endpoint are answered.
 func TestWaitHasNoTimeoutWhileRenewalsAreAnswered(t *testing.T) {
 	s := opened(t, 3)
