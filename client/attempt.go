@@ -40,8 +40,8 @@ func (s *Session) newAttempt() *attempt {
 func (s *Session) attempt(m *Mutex, wait, limit time.Duration) *attempt {
 	a := s.newAttempt()
 	a.asker, a.caller = m, m.caller
-	if observe := s.client.settings.observe; observe != nil {
-		a.observer = observe(m.name)
+	if follow := s.client.settings.follow; follow != nil {
+		a.observer = follow(m.name)
 	}
 	s.begin(a, session.Acquire{
 		Handle: a.handle, Name: m.name, Value: m.value, Wait: wait, AtLeast: m.atLeast, AtMost: m.atMost, Shape: m.shape,

@@ -45,8 +45,10 @@ type Grant struct {
 // lock and Release releases it. Grab renews the session while it waits in the queue. If Grab fails, anything that it
 // left on the servers expires within the TTL. It returns the same errors as NewSession and Lock.
 func (c *Client) Grab(ctx context.Context, name string, options GrabOptions) (Grant, error) {
+	opening := c.beginWait(ctx, name)
 	session, err := c.NewSession(ctx, options.TTL)
 	if err != nil {
+		opening.endWait(err) // otherwise the Mutex reports the wait
 		return Grant{}, err
 	}
 	mutex := session.Mutex(name, options.forMutex()...)

@@ -15,7 +15,7 @@ import (
 func init() {
 	clienthook.WithClock = func(clock func() time.Duration) any { return Option(func(s *settings) { s.clock = clock }) }
 	clienthook.WithObserver = func(observe func(string) clienthook.Observer) any {
-		return Option(func(s *settings) { s.observe = observe })
+		return Option(func(s *settings) { s.follow = observe })
 	}
 	clienthook.WithCredentialOf = func(c any) any {
 		return Option(func(s *settings) { s.credential = c.(*Client).settings.credential })

@@ -61,10 +61,15 @@ func (l *Lock) Unlock(ctx context.Context) error {
 
 // explainStale turns the refusal of a release into the loss that it shows.
 func (l *Lock) explainStale(err error) error {
-	if refusal, is := errors.AsType[*RefusedError](err); is && refusal.Status == lockfsm.StaleToken {
+	if isStale(err) {
 		return about("unlock", l.Name(), ErrReleasedByOthers)
 	}
 	return err
+}
+
+func isStale(err error) bool {
+	refusal, is := errors.AsType[*RefusedError](err)
+	return is && refusal.Status == lockfsm.StaleToken
 }
 
 // endTurn lets other callers of this process work under the name. That comes before the release is sent, because the
@@ -97,7 +102,8 @@ func (l *Lock) LockAgain(ctx context.Context) (*Lock, error) {
 	}
 	options := []MutexOption{WithValue(string(l.mutex.value)), AtLeast(l.mutex.atLeast), AtMost(l.mutex.atMost), withShape(l.mutex.shape)}
 	call := acquisition{client: l.locks.client, mutex: newMutex(nil, l.Name(), options), wait: lockfsm.Forever, pool: l.locks.pool}
-	if err := call.run(ctx); err != nil {
+	l.mutex.hold.Swap(nil).endReplaced()
+	if err := call.mutex.observeWait(ctx, call.client, func() error { return call.run(ctx) }); err != nil {
 		return nil, err
 	}
 	call.mutex.caller = l.mutex.caller // which has remained a holder in the local queue

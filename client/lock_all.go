@@ -65,6 +65,15 @@ func (l *Locks) TryLockAll(ctx context.Context, names []string, options ...Mutex
 }
 
 func (l *Locks) lockAll(ctx context.Context, names []string, wait time.Duration, options []MutexOption) (*LockSet, error) {
+	waiting := l.client.beginWait(ctx, names...)
+	set, err := l.takeSet(ctx, names, wait, options)
+	if hold := waiting.endWait(err); hold != nil {
+		set.hold = hold
+	}
+	return set, err
+}
+
+func (l *Locks) takeSet(ctx context.Context, names []string, wait time.Duration, options []MutexOption) (*LockSet, error) {
 	if err := l.refuseSet(ctx, names, wait, options); err != nil {
 		return nil, err
 	}

@@ -107,10 +107,13 @@ func (l *Locks) TryLock(ctx context.Context, name string, options ...MutexOption
 
 func (l *Locks) lock(ctx context.Context, name string, wait time.Duration, options []MutexOption) (*Lock, error) {
 	mutex := newMutex(nil, name, options)
-	if err := l.refuse(ctx, mutex, wait); err != nil {
-		return nil, err
-	}
-	session, err := l.acquire(ctx, mutex, wait)
+	var session *pooledSession
+	err := mutex.observeWait(ctx, l.client, func() (err error) {
+		if err = l.refuse(ctx, mutex, wait); err == nil {
+			session, err = l.acquire(ctx, mutex, wait)
+		}
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}

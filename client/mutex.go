@@ -28,6 +28,7 @@ type Mutex struct {
 	atLeast time.Duration
 	atMost  time.Duration
 	grant   atomic.Pointer[grant] // nil: not locked
+	hold    atomic.Pointer[span]  // of that grant, for the client's observer
 	caller  *localCaller          // nil unless it is acquired through Locks
 	shape   lockfsm.Shape
 	inSet   bool
@@ -83,6 +84,10 @@ func (m *Mutex) LockWithin(ctx context.Context, wait time.Duration) error {
 }
 
 func (m *Mutex) acquire(ctx context.Context, wait time.Duration) error {
+	return m.observeWait(ctx, m.session.client, func() error { return m.acquireInOwnSession(ctx, wait) })
+}
+
+func (m *Mutex) acquireInOwnSession(ctx context.Context, wait time.Duration) error {
 	const operation = "lock"
 	if ctx.Err() != nil {
 		return about(operation, m.name, contextError(ctx))
@@ -151,7 +156,7 @@ func (m *Mutex) Unlock(ctx context.Context) error {
 	if g == nil {
 		return about(operation, m.name, ErrNotHeld)
 	}
-	return m.finishUnlock(ctx, g, g.attempt.release())
+	return m.hold.Swap(nil).endHold(g.held, func() error { return m.finishUnlock(ctx, g, g.attempt.release()) })
 }
 
 // finishUnlock waits for the servers after attempt.release, which has returned err.

@@ -42,7 +42,8 @@ type settings struct {
 	credentialPath *string
 	credential     *credentialFile // at that path
 
-	observe func(name string) clienthook.Observer // nil outside of simulations
+	observer func(context.Context, Observation)    // or nil
+	follow   func(name string) clienthook.Observer // nil outside of simulations
 
 	clock          func() time.Duration
 	timerInterval  time.Duration

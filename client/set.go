@@ -16,6 +16,7 @@ type LockSet struct {
 	parts    []*Lock // in the order of the caller's names
 	progress lockset.Progress
 	session  *pooledSession
+	hold     *span
 
 	ctx      context.Context // ends with the first part that ends
 	cancel   context.CancelCauseFunc
@@ -67,7 +68,7 @@ func (s *LockSet) Unlock(ctx context.Context) error {
 		return about("unlock", s.parts[0].Name(), ErrNotHeld)
 	}
 	s.cancel(s.ended())
-	return s.giveBack(ctx)
+	return s.hold.endHold(s.Held, func() error { return s.giveBack(ctx) })
 }
 
 // giveBack releases the locks that were granted, in one round trip. Of several errors it prefers the loss of one lock,

@@ -50,13 +50,18 @@ func (e foreignLoss) As(target any) bool { return errors.As(e.error, target) }
 func unlockAfterWork(ctx context.Context, l holding) error {
 	held := l.Held()
 	err := l.Unlock(withoutCause{ctx}) // the cause may be the loss of another lock
-	switch {
-	case !held:
+	if !held || showsEarlierLoss(err) {
 		return err
-	case errors.Is(err, ErrUnknownOutcome):
-		return nil
-	case errors.Is(err, ErrReleasedByOthers), errors.Is(err, ErrClosedByOthers), errors.Is(err, ErrRevoked):
-		return err // the client learns of that late
 	}
 	return nil
+}
+
+// showsEarlierLoss reports whether the error of an Unlock says that others had ended the lock, which a client may learn
+// only then.
+func showsEarlierLoss(err error) bool {
+	if err == nil || errors.Is(err, ErrUnknownOutcome) {
+		return false
+	}
+	return isStale(err) ||
+		errors.Is(err, ErrReleasedByOthers) || errors.Is(err, ErrClosedByOthers) || errors.Is(err, ErrRevoked)
 }

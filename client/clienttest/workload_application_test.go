@@ -52,6 +52,7 @@ func (w *workload) newApplication(machine *Copy, number int, ttl time.Duration) 
 		return now + (now-origin)*drift/draw.Million + time.Duration(a.ahead.Load())
 	}
 	options := append(w.identity(machine.name()), client.WithOwner(a.owner), client.WithDialer(machine.host.Dial),
+		client.WithObserver(recordObservation),
 		clienthook.WithObserver(a.observe).(client.Option), clienthook.WithClock(clock).(client.Option))
 	endpoints := w.cluster.Endpoints()
 	switch {

@@ -98,13 +98,21 @@ func (c call) unlock(unlock func(context.Context) error, tokens ...uint64) {
 
 func (c call) do() {
 	ran := false
-	err := c.locks.Do(c.ctx, c.name, func(ctx context.Context) error {
+	ctx, seen := observing(c.ctx)
+	err := c.locks.Do(ctx, c.name, func(ctx context.Context) error {
 		ran = true
 		c.work(workTime(c.d), c.holder(ctx, client.Token(ctx), client.Seat(ctx)))
 		return nil
 	}, c.options...)
 	if done := c.succeeded(c.ctx, "lock", err, client.ErrRevoked) || errors.Is(err, client.ErrLostAfterWork); done != ran {
 		c.breaks(trueAnswers, "Do returns %v, and that its work has run is %v", err, ran)
+	}
+	want := []string{"wait granted", "hold released"}
+	if err != nil {
+		want[1] = "hold lost"
+	}
+	if got := seen.outcomes(); ran && !slices.Equal(got, want) || !ran && (len(got) != 1 || got[0] == want[0]) {
+		c.breaks(trueAnswers, "Do returns %v, and its observer was told %q", err, got)
 	}
 }
 
