@@ -267,7 +267,7 @@ def run_program(source, **variables):
 
 @pytest.fixture(autouse=True)
 def _no_settings(monkeypatch):
-    for name in "URLS", "ENDPOINTS", "TLS", "TLS_CA", "TLS_CERT", "TLS_KEY", "CREDENTIAL_FILE":
+    for name in "CONFIG", "URLS", "ENDPOINTS", "TLS", "TLS_CA", "TLS_CERT", "TLS_KEY", "CREDENTIAL_FILE":
         monkeypatch.delenv("LOCKD_" + name, raising=False)
     directory_of.cache_clear()
 

@@ -24,9 +24,9 @@ class Client:
     """Keeps connections to one cluster. Threads, tasks and forked children may share it. It connects on first use.
 
     Args:
-        urls: the members' HTTP addresses; by default from LOCKD_URLS, or else those of `lockd dev`.
-        tls: the context for `https://`; by default from the variables LOCKD_TLS*.
-        credential_file: the file with the bearer credential; by default from LOCKD_CREDENTIAL_FILE.
+        urls: the members' HTTP addresses; by default from LOCKD_URLS or LOCKD_CONFIG, or else those of `lockd dev`.
+        tls: the context for `https://`; by default from the variables LOCKD_TLS*, or LOCKD_CONFIG.
+        credential_file: the file with the bearer credential; by default from LOCKD_CREDENTIAL_FILE or LOCKD_CONFIG.
         owner: the default for the `owner` of its locks.
     """
 

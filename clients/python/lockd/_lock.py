@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from ._block import exit_method
 from ._claim import Claim
+from ._config import read_config
 from ._errors import Lost
 from ._reactor import Cluster, current_reactor
 from ._request import Request, check_names, make_request, make_set_request
@@ -30,6 +31,7 @@ F = TypeVar("F", bound=Callable[..., Any])
 _LAZY = types.CoroutineType, types.GeneratorType, types.AsyncGeneratorType
 
 _shared_cluster = functools.lru_cache(maxsize=64)(Cluster)
+_shared_config = functools.lru_cache(maxsize=64)(read_config)
 _current: contextvars.ContextVar[Lock] = contextvars.ContextVar("lockd.current_lock")
 
 
@@ -40,9 +42,9 @@ class Lock:
         name: 1 to 255 bytes of UTF-8 without control characters.
         ttl: seconds after which the lock is freed if this process stops renewing it.
         wait: seconds to wait for the lock. 0 tries once, and None has no limit.
-        urls: the members' HTTP addresses; by default from LOCKD_URLS, or else those of `lockd dev`.
-        tls: the context for `https://`; by default from the variables LOCKD_TLS*.
-        credential_file: the file with the bearer credential; by default from LOCKD_CREDENTIAL_FILE.
+        urls: the members' HTTP addresses; by default from LOCKD_URLS or LOCKD_CONFIG, or else those of `lockd dev`.
+        tls: the context for `https://`; by default from the variables LOCKD_TLS*, or LOCKD_CONFIG.
+        credential_file: the file with the bearer credential; by default from LOCKD_CREDENTIAL_FILE or LOCKD_CONFIG.
         owner: free text that says who holds the lock; by default the host and the process ID.
         value: free text that is shown with the lock.
         at_least: seconds after the grant for which the lock stays taken, even if it is released.
@@ -82,7 +84,7 @@ class Lock:
         self._prepare(
             lambda: (
                 make_request(name, ttl, wait, at_least, owner, value, at_most, seats, shared),
-                _shared_cluster(read_settings(urls, tls, credential_file)),
+                _shared_cluster(read_settings(urls, tls, credential_file, _shared_config)),
             ),
             on_lost,
         )
@@ -275,7 +277,7 @@ def lock_all(
     return Lock._create(
         lambda: (
             make_set_request(checked, ttl, wait, owner, value),
-            _shared_cluster(read_settings(urls, tls, credential_file)),
+            _shared_cluster(read_settings(urls, tls, credential_file, _shared_config)),
         ),
         on_lost,
     )

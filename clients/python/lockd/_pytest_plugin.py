@@ -15,6 +15,6 @@ def lockd_cluster() -> Iterator[DevCluster]:
     with dev_cluster() as cluster, pytest.MonkeyPatch.context() as patch:
         patch.setenv("LOCKD_URLS", ",".join(cluster.urls))
         patch.setenv("LOCKD_ENDPOINTS", ",".join(cluster.endpoints))
-        for name in "LOCKD_TLS", "LOCKD_TLS_CA", "LOCKD_TLS_CERT", "LOCKD_TLS_KEY", "LOCKD_CREDENTIAL_FILE":
-            patch.delenv(name, raising=False)
+        for name in "CONFIG", "TLS", "TLS_CA", "TLS_CERT", "TLS_KEY", "CREDENTIAL_FILE":
+            patch.delenv(f"LOCKD_{name}", raising=False)
         yield cluster

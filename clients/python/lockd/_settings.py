@@ -1,4 +1,4 @@
-"""Addresses, TLS and the credential's file, from arguments and the environment."""
+"""Addresses, TLS and the credential's file, from arguments, the environment and the file of LOCKD_CONFIG."""
 
 from __future__ import annotations
 
@@ -7,12 +7,14 @@ import os
 import re
 import ssl
 import urllib.parse
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
+from ._config import Config, read_config
 from ._log import logger
 
 DEV_URLS = "127.0.0.1:7402,127.0.0.1:7412,127.0.0.1:7422"
+NO_CONFIG = Config()
 
 
 class Address(NamedTuple):
@@ -30,7 +32,7 @@ class Address(NamedTuple):
 
 
 class TLSFiles(NamedTuple):
-    """The paths from the environment; each may be empty."""
+    """Each path may be empty."""
 
     ca: str = ""
     cert: str = ""
@@ -39,7 +41,7 @@ class TLSFiles(NamedTuple):
 
 class CredentialFile(NamedTuple):
     path: str
-    setting: str  # the argument or variable that has named it
+    setting: str  # the argument, variable or key that has named it
 
 
 class Settings(NamedTuple):
@@ -49,14 +51,19 @@ class Settings(NamedTuple):
 
 
 def read_settings(
-    urls: Iterable[str] | None, tls: ssl.SSLContext | None, credential_file: str | os.PathLike[str] | None
+    urls: Iterable[str] | None,
+    tls: ssl.SSLContext | None,
+    credential_file: str | os.PathLike[str] | None,
+    read: Callable[[str], Config] = read_config,
 ) -> Settings:
     if tls and not isinstance(tls, ssl.SSLContext) and not hasattr(tls, "wrap_bio"):  # gevent replaces the class
         raise TypeError(f"tls must be an ssl.SSLContext, not {type(tls).__name__}")
+    given = join_urls(urls) or os.environ.get("LOCKD_URLS", "").strip()
+    config = read(path) if not given and (path := os.environ.get("LOCKD_CONFIG")) else NO_CONFIG
     return Settings(
-        join_urls(urls) or os.environ.get("LOCKD_URLS", "").strip() or _dev_urls(),
-        tls or _tls_from_environment(),
-        _find_credential_file(credential_file),
+        given or config.urls or _dev_urls(),
+        tls or _find_tls(config),
+        _find_credential_file(credential_file, config),
     )
 
 
@@ -107,24 +114,35 @@ def _warn_of_endpoints() -> None:
     )
 
 
-def _find_credential_file(given: str | os.PathLike[str] | None) -> CredentialFile | None:
+def _find_credential_file(given: str | os.PathLike[str] | None, config: Config) -> CredentialFile | None:
     if given is not None and not isinstance(given, (str, os.PathLike)):
         raise TypeError(f"credential_file must be a path, not {type(given).__name__}")
     if not (path := given or os.environ.get("LOCKD_CREDENTIAL_FILE")):
-        return None
+        path = config.credential_file
+        return CredentialFile(path, f"credential-file in {config.path}") if path else None
     # The program may change its directory. Symbolic links are not resolved, because a rotation replaces them.
     absolute = os.fspath(path) if os.path.isabs(path) else os.path.join(os.getcwd(), path)
     return CredentialFile(absolute, "credential_file" if given else "LOCKD_CREDENTIAL_FILE")
 
 
-def _tls_from_environment() -> TLSFiles | None:
-    files = TLSFiles(os.getenv("LOCKD_TLS_CA", ""), os.getenv("LOCKD_TLS_CERT", ""), os.getenv("LOCKD_TLS_KEY", ""))
+def _find_tls(config: Config) -> TLSFiles | None:
+    files = TLSFiles(
+        os.environ.get("LOCKD_TLS_CA") or config.ca,
+        os.environ.get("LOCKD_TLS_CERT") or config.cert,
+        os.environ.get("LOCKD_TLS_KEY") or config.key,
+    )
     if bool(files.cert) != bool(files.key):
-        raise ValueError("LOCKD_TLS_CERT and LOCKD_TLS_KEY must be set together")
+        keys = f", or tls-cert and tls-key in {config.path}," if config.path else ""
+        raise ValueError(f"LOCKD_TLS_CERT and LOCKD_TLS_KEY{keys} must be set together")
     switch = os.getenv("LOCKD_TLS", "").lower()
     if switch not in ("", "0", "f", "false", "1", "t", "true"):
         raise ValueError(f"LOCKD_TLS must be true or false, not {switch!r}")
-    return files if any(files) or switch in ("1", "t", "true") else None
+    return files if any(files) or switch in ("1", "t", "true") or (config.tls and not switch) else None
+
+
+def _describe_tls_file(field: str, path: str) -> str:
+    variable = f"LOCKD_TLS_{field.upper()}"
+    return f"{variable}={path}" if os.getenv(variable) == path else f"tls-{field} {path}"
 
 
 class TLS:
@@ -136,7 +154,7 @@ class TLS:
             self._versions = self._read_versions()
             self.context = self._load() if isinstance(source, TLSFiles) else source
         except OSError as error:
-            names = ", ".join(f"LOCKD_TLS_{key.upper()}={path}" for key, path in self._files._asdict().items() if path)
+            names = ", ".join(_describe_tls_file(key, path) for key, path in self._files._asdict().items() if path)
             raise ValueError(f"can't load {names}: {error}") from error
 
     def reload(self) -> None:

@@ -15,7 +15,7 @@ import { errorOf, LockError } from "./errors.js";
 import type { Request } from "./messages.js";
 import { Directory } from "./names.js";
 import { CLIENT_KEYS, checkKeys, type Keys, LOCK_KEYS, SET_KEYS, WATCH_KEYS } from "./options.js";
-import { findCredential, findSettings } from "./settings.js";
+import { findConfig, findCredential, findSettings } from "./settings.js";
 import type {
   ClientOptions,
   Grant,
@@ -43,8 +43,9 @@ export class Client implements AsyncDisposable {
     const warn = warnerFor(options.logger);
     checkKeys(options, CLIENT_KEYS, warn);
     this.#owner = checkLabel("the owner", options.owner ?? `${hostname()}:${process.pid}`);
-    const settings = findSettings(options, warn);
-    const credential = findCredential(options, settings, warn);
+    const config = findConfig(options);
+    const settings = findSettings(options, config, warn);
+    const credential = findCredential(options, config, settings, warn);
     const directory = Directory.of(settings.urls);
     this.#channel = new Channel(settings, directory, credential, warn);
     this.#host = { settings, directory, credential, warn, closed: this.#closed.signal };

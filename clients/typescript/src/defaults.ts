@@ -82,8 +82,10 @@ function withoutUrls(options: Options): LockOptions {
 function clientFor(options: Pick<Options, "urls">, keys: Keys): Client {
   checkKeys(options, keys, emitWarning);
   const given = options.urls == null ? undefined : splitAddresses(options.urls);
-  const urls = given?.length === 0 ? DEV_ADDRESSES : given;
-  const key = JSON.stringify([urls, readEnvironment()]);
+  const environment = readEnvironment();
+  const fallback = environment.config ? undefined : DEV_ADDRESSES;
+  const urls = given?.length === 0 ? fallback : given;
+  const key = JSON.stringify([urls, environment]);
   let client = clients.get(key);
   if (!client) {
     client = new Client({ urls });

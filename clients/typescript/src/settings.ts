@@ -1,8 +1,9 @@
-// Finds a client's addresses, TLS settings and credential in its options and in the environment.
+// Finds a client's addresses, TLS settings and credential in its options, the environment and the file of LOCKD_CONFIG.
 
 import { resolve } from "node:path";
 import { createSecureContext } from "node:tls";
 import { checkObject, wrongType } from "./arguments.js";
+import { type Config, readConfig } from "./config.js";
 import { Credential, isLoopback } from "./credential.js";
 import { messageOf } from "./errors.js";
 import type { Pem, Settings } from "./messages.js";
@@ -14,10 +15,13 @@ export const DEV_ADDRESSES = ["127.0.0.1:7402", "127.0.0.1:7412", "127.0.0.1:742
 
 const PEM_HEADER = "-----BEGIN ";
 
+type Variable = "config" | "urls" | "tls" | "ca" | "cert" | "key" | "credentialFile";
+
 /** Returns the variables on which a client's settings depend. An empty variable counts as absent. */
-export function readEnvironment(): Partial<Record<"urls" | "tls" | "ca" | "cert" | "key" | "credentialFile", string>> {
+export function readEnvironment(): Partial<Record<Variable, string>> {
   const { env } = process;
   return {
+    config: env.LOCKD_CONFIG || undefined,
     urls: env.LOCKD_URLS || undefined,
     tls: env.LOCKD_TLS || undefined,
     ca: env.LOCKD_TLS_CA || undefined,
@@ -27,17 +31,28 @@ export function readEnvironment(): Partial<Record<"urls" | "tls" | "ca" | "cert"
   };
 }
 
-export function findSettings(options: ClientOptions, warn: (message: string) => void): Settings {
+/** A client that has addresses from elsewhere ignores LOCKD_CONFIG, which may be meant for another cluster. */
+export function findConfig(options: ClientOptions): Config | undefined {
+  const { config, urls = "" } = readEnvironment();
+  return config && options.urls == null && splitAddresses(urls).length === 0 ? readConfig(config) : undefined;
+}
+
+export function findSettings(
+  options: ClientOptions,
+  config: Config | undefined,
+  warn: (message: string) => void,
+): Settings {
   const environment = readEnvironment();
   if (options.tls != null) checkObject("tls", options.tls);
   checkKeys(options.tls ?? {}, TLS_KEYS, warn);
   const tls = {
-    ca: toPem("tls.ca", options.tls?.ca ?? environment.ca),
-    cert: toPem("tls.cert", options.tls?.cert ?? environment.cert),
-    key: toPem("tls.key", options.tls?.key ?? environment.key),
+    ca: toPem("tls.ca", options.tls?.ca ?? environment.ca ?? config?.ca),
+    cert: toPem("tls.cert", options.tls?.cert ?? environment.cert ?? config?.cert),
+    key: toPem("tls.key", options.tls?.key ?? environment.key ?? config?.key),
   };
-  const secure = Boolean(isSwitchedOn(environment.tls) || options.tls || tls.ca || tls.cert || tls.key);
-  const addresses = findAddresses(options.urls, environment.urls, warn);
+  const switchedOn = environment.tls ? isSwitchedOn(environment.tls) : config?.tls;
+  const secure = Boolean(switchedOn || options.tls || tls.ca || tls.cert || tls.key);
+  const addresses = config?.urls ?? findAddresses(options.urls, environment.urls, warn);
   const urls = [...new Set(addresses.map((address) => toUrl(address, secure ? "https" : "http")))];
 
   const plain = urls.find((url) => url.startsWith("http:"));
@@ -48,13 +63,15 @@ export function findSettings(options: ClientOptions, warn: (message: string) => 
 
 export function findCredential(
   { credentialFile: given }: ClientOptions,
+  config: Config | undefined,
   { urls }: Settings,
   warn: (message: string) => void,
 ): Credential | undefined {
   if (given != null && typeof given !== "string") throw wrongType("credentialFile", "a path", given);
-  const path = given || readEnvironment().credentialFile;
+  const variable = readEnvironment().credentialFile;
+  const path = given || variable || config?.credentialFile;
   if (!path) return undefined;
-  const setting = given ? "credentialFile" : "LOCKD_CREDENTIAL_FILE";
+  const setting = given ? "credentialFile" : variable ? "LOCKD_CREDENTIAL_FILE" : `credential-file in ${config?.path}`;
   for (const url of urls) {
     const { protocol, hostname } = new URL(url);
     if (protocol === "https:" || hostname === "localhost" || isLoopback(hostname)) continue;
@@ -92,7 +109,7 @@ function toUrl(address: string, defaultScheme: string): string {
   return url.origin + url.pathname.replace(/\/+$/, "");
 }
 
-function isSwitchedOn(variable = "false"): boolean {
+function isSwitchedOn(variable: string): boolean {
   if (/^(1|t|true)$/i.test(variable)) return true;
   if (/^(0|f|false)$/i.test(variable)) return false;
   throw new TypeError(`lockd: LOCKD_TLS is ${JSON.stringify(variable)}, not true or false`);

@@ -1,7 +1,10 @@
 import type { LockError } from "./errors.js";
 
 export interface ClientOptions {
-  /** The members' HTTP addresses, as an array or with commas. The default is `LOCKD_URLS`, or else `lockd dev`. */
+  /**
+   * The members' HTTP addresses, as an array or with commas. The default is `LOCKD_URLS`, then the cluster of
+   * `LOCKD_CONFIG` with its TLS settings and credential, and then `lockd dev`.
+   */
   urls?: string | readonly string[];
   /**
    * Turns on TLS. Each field is PEM data, or the path of a file that is read again for each new connection. The
@@ -47,7 +50,10 @@ export type LockSetOptions = Omit<LockOptions, "seats" | "shared" | "atLeastMs" 
 
 /** The options of the module's `lock` and `using`. */
 export type Options = LockOptions & {
-  /** The members' HTTP addresses, as an array or with commas. The default is `LOCKD_URLS`, or else `lockd dev`. */
+  /**
+   * The members' HTTP addresses, as an array or with commas. The default is `LOCKD_URLS`, then the cluster of
+   * `LOCKD_CONFIG` with its TLS settings and credential, and then `lockd dev`.
+   */
   urls?: string | string[];
 };
 

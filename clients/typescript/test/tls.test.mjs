@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -38,6 +38,15 @@ test("a client certificate comes from files, from data or from the environment",
   }
   const { ca, cert, key } = ours.client;
   const variables = { LOCKD_URLS: urls, LOCKD_TLS_CA: ca, LOCKD_TLS_CERT: cert, LOCKD_TLS_KEY: key };
+  const program = runProgram(t, `import { lock } from "lockd"; console.log((await lock("a")).held)`, variables);
+  assert.equal(await program.line(), "true");
+});
+
+test("the files of LOCKD_CONFIG are found from its directory, and a variable replaces one of them", async (t) => {
+  const { urls } = await secureMember(t);
+  const paths = { "tls-ca": "app/member-ca.pem", "tls-cert": "app/client.pem", "tls-key": "missing.key" };
+  writeFileSync(join(scratch, "ours/team.json"), JSON.stringify({ version: 1, urls: [urls], ...paths }));
+  const variables = { LOCKD_CONFIG: join(scratch, "ours/team.yaml"), LOCKD_TLS_KEY: ours.client.key };
   const program = runProgram(t, `import { lock } from "lockd"; console.log((await lock("a")).held)`, variables);
   assert.equal(await program.line(), "true");
 });

@@ -1,0 +1,71 @@
+"""The settings for libraries, which are in a JSON file beside the YAML file that LOCKD_CONFIG names."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import stat
+from typing import Any, NamedTuple
+
+MAX_SIZE = 1024 * 1024
+
+
+class Config(NamedTuple):
+    """Paths are absolute, or empty."""
+
+    path: str = ""
+    urls: str = ""
+    tls: bool = False
+    ca: str = ""
+    cert: str = ""
+    key: str = ""
+    credential_file: str = ""
+
+
+def read_config(yaml_path: str) -> Config:
+    if os.path.isdir(yaml_path):
+        raise ValueError(f"LOCKD_CONFIG names a directory: set it to {os.path.join(yaml_path, 'lockd.yaml')}")
+    path = os.path.abspath(re.sub(r"\.ya?ml\Z", "", yaml_path) + ".json")
+    try:
+        return _parse(path, _load(path))
+    except FileNotFoundError:
+        why = "it does not exist: run `lockd access export` with the same LOCKD_CONFIG to write it, or set LOCKD_URLS"
+    except (OSError, ValueError) as error:
+        why = str(error)
+    raise ValueError(f"LOCKD_CONFIG is set, but {path} can't be used: {why}")
+
+
+def _load(path: str) -> dict[str, Any]:
+    info = os.stat(path)
+    if not stat.S_ISREG(info.st_mode):  # opening a pipe would block
+        raise ValueError("it is not a regular file")
+    if info.st_size > MAX_SIZE:
+        raise ValueError("it is larger than 1 MiB")
+    try:
+        with open(path, encoding="utf-8-sig") as file:
+            fields = json.load(file)
+        return {key: value for key, value in fields.items() if value is not None}
+    except (ValueError, RecursionError) as error:
+        raise ValueError(f"it is not JSON in UTF-8: {error}") from None
+    except AttributeError:
+        raise ValueError("it is not a JSON object") from None
+
+
+def _parse(path: str, fields: dict[str, Any]) -> Config:
+    def locate(key: str) -> str:
+        given = fields.get(key, "")
+        _require(isinstance(given, str), key, "a path")
+        return os.path.join(os.path.dirname(path), given) if given else ""
+
+    version, urls, tls = fields.get("version"), fields.get("urls", []), fields.get("tls", False)
+    _require(version == 1 and version is not True, "version", "1 for this client")
+    is_list = isinstance(urls, list) and all(isinstance(url, str) and url.strip() for url in urls)
+    _require(is_list and bool(urls), "urls", "a list of the members' HTTP addresses, unless LOCKD_URLS is set")
+    _require(isinstance(tls, bool), "tls", "true or false")
+    return Config(path, ",".join(urls), tls, *map(locate, ["tls-ca", "tls-cert", "tls-key", "credential-file"]))
+
+
+def _require(is_valid: bool, key: str, expected: str) -> None:
+    if not is_valid:
+        raise ValueError(f'"{key}" must be {expected}')

@@ -1,0 +1,59 @@
+// The settings for libraries, which are in a JSON file beside the YAML file that LOCKD_CONFIG names.
+
+import { existsSync, readFileSync, statSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { messageOf } from "./errors.js";
+
+const MAX_BYTES = 1024 * 1024;
+
+/** Paths are absolute. */
+export interface Config {
+  path: string;
+  urls: string[];
+  tls: boolean;
+  ca?: string;
+  cert?: string;
+  key?: string;
+  credentialFile?: string;
+}
+
+export function readConfig(yamlPath: string): Config {
+  if (existsSync(yamlPath) && statSync(yamlPath).isDirectory()) {
+    throw new Error(`lockd: LOCKD_CONFIG names a directory: set it to ${join(yamlPath, "lockd.yaml")}`);
+  }
+  const path = resolve(`${yamlPath.replace(/\.ya?ml$/, "")}.json`);
+  try {
+    return parse(path, load(path));
+  } catch (error) {
+    const advice = "run `lockd access export` with the same LOCKD_CONFIG to write it, or set LOCKD_URLS";
+    const why = Object(error).code === "ENOENT" ? `it does not exist: ${advice}` : messageOf(error);
+    throw new Error(`lockd: LOCKD_CONFIG is set, but ${path} can't be used: ${why}`);
+  }
+}
+
+function load(path: string): Record<string, unknown> {
+  const info = statSync(path);
+  if (!info.isFile()) throw new Error("it is not a regular file"); // opening a pipe would block
+  if (info.size > MAX_BYTES) throw new Error("it is larger than 1 MiB");
+  const fields = JSON.parse(new TextDecoder().decode(readFileSync(path))); // the decoder drops a byte order mark
+  if (fields !== Object(fields) || Array.isArray(fields)) throw new Error("it is not a JSON object");
+  return fields;
+}
+
+function parse(path: string, fields: Record<string, unknown>): Config {
+  const [urls, tls] = [fields.urls, fields.tls ?? false];
+  check(fields.version === 1, "version", "1 for this client");
+  const isList = Array.isArray(urls) && urls.every((url) => typeof url === "string" && url.trim());
+  check(isList && urls.length > 0, "urls", "a list of the members' HTTP addresses, unless LOCKD_URLS is set");
+  check(typeof tls === "boolean", "tls", "true or false");
+  const [ca, cert, key, credentialFile] = ["tls-ca", "tls-cert", "tls-key", "credential-file"].map((name) => {
+    const given = fields[name] ?? "";
+    check(typeof given === "string", name, "a path");
+    return given ? resolve(dirname(path), given) : undefined;
+  });
+  return { path, urls, tls, ca, cert, key, credentialFile };
+}
+
+function check(isValid: boolean, key: string, expected: string): asserts isValid {
+  if (!isValid) throw new Error(`"${key}" must be ${expected}`);
+}
