@@ -1,0 +1,2 @@
+export type { Column, Connection, MarkOptions } from "./fence.js";
+export { raiseMark, Stale } from "./fence.js";

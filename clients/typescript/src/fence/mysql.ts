@@ -1,0 +1,54 @@
+import type { Database } from "./database.js";
+
+export interface MySQLConnection {
+  /** Only a connection with callbacks has it. */
+  promise?(): MySQLConnection;
+  query(statement: unknown): Promise<unknown[]>;
+  execute(options: object, values: string[]): Promise<[unknown[][]]>;
+  rollback(): Promise<void>;
+  on(event: "error", listener: () => void): void;
+  destroy(): void;
+}
+
+// Flags of the server's status.
+const IN_TRANSACTION = 1;
+const AUTOCOMMIT = 2;
+
+const ENGINE_WITHOUT_TRANSACTIONS = `SELECT engine
+  FROM information_schema.tables JOIN information_schema.engines USING (engine)
+  WHERE table_schema = DATABASE() AND table_name = ? AND transactions <> 'YES'`;
+
+export function mysql(given: MySQLConnection): Database {
+  const connection = given.promise?.() ?? given;
+  return {
+    parameters: ["?", "?"],
+    createMark: "INSERT INTO fence (name, token) VALUES (?, 0) ON DUPLICATE KEY UPDATE token = token",
+    rows: async (sql, ...values) =>
+      (await connection.execute({ sql, rowsAsArray: true, nestTables: false }, values))[0],
+
+    async inTransaction() {
+      const [{ serverStatus }] = (await connection.query("DO 0")) as [{ serverStatus: number }];
+      return (serverStatus & IN_TRANSACTION) !== 0 || (serverStatus & AUTOCOMMIT) === 0;
+    },
+
+    async checkEngine(table) {
+      const [engine] = await this.rows(ENGINE_WITHOUT_TRANSACTIONS, table);
+      if (engine) throw new Error(`lockd: ${engine} can't keep a mark locked: run ALTER TABLE ${table} ENGINE=InnoDB`);
+    },
+
+    // MySQL has no state in which COMMIT fails and ROLLBACK works, so the connection has to end.
+    async preventCommit() {
+      connection.on("error", () => {}); // a later statement without a callback would end the process
+      connection.destroy();
+      acceptRollback(connection);
+    },
+  };
+}
+
+/** Lets a rollback of a closed connection succeed. In the caller's `catch`, its error would replace the guard's. */
+function acceptRollback(closed: MySQLConnection): void {
+  const query = closed.query.bind(closed);
+  closed.rollback = async () => {};
+  closed.query = async (statement) =>
+    /^\s*rollback\b/i.test(Object(statement).sql ?? statement) ? [] : query(statement);
+}
