@@ -6,9 +6,11 @@ FENCING.md is the manual.
 """
 
 from ._errors import Conflict, Exists, NoMark, Stale, StoreError, Unconditional, UnknownOutcome
+from ._marks import Column
 from ._objects import S3Guard, S3Object
 from ._seat import seat_key
-from ._sql import Column, SQLGuard
+from ._sql import SQLGuard
+from ._transaction import raise_mark
 
 __all__ = [
     "Column",
@@ -22,5 +24,6 @@ __all__ = [
     "StoreError",
     "Unconditional",
     "UnknownOutcome",
+    "raise_mark",
     "seat_key",
 ]

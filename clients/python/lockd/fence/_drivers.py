@@ -41,6 +41,17 @@ class Driver(abc.ABC):
         """Returns the storage engine of a table, whose name is as in a statement, if that engine locks no rows."""
         return None
 
+    def commits_each_statement(self) -> bool:
+        # Most drivers begin a transaction only with its first statement, so in_transaction can't tell.
+        try:
+            self.execute("SAVEPOINT lockd_probe")
+            self.execute("RELEASE SAVEPOINT lockd_probe")
+        except Exception as error:
+            if not self._is_outside_transaction(error):
+                raise
+            return True
+        return False
+
     def begin(self) -> None:
         self.execute("BEGIN")
 
@@ -67,6 +78,10 @@ class Driver(abc.ABC):
         except Exception:  # noqa: BLE001 - the caller raises the error that has caused the rollback
             with contextlib.suppress(Exception):
                 self.connection.close()
+
+    def disconnect(self) -> None:
+        """Ends the connection and its transaction, even if its close() would only return it to a pool."""
+        self.connection.close()
 
     def execute(self, statement: str, *arguments: object) -> int:
         """Returns the number of rows that the driver reports."""
@@ -97,9 +112,12 @@ class Driver(abc.ABC):
         """Whether the transaction is open after commit() or rollback(), which may do nothing under autocommit."""
         return self.in_transaction()
 
+    def _is_outside_transaction(self, error: Exception) -> bool:
+        return self.is_lost_savepoint(error)
+
     def _raised(self, error: Exception) -> bool:
         """Whether an error is the driver's own. Those of the user's work may have attributes of the same names."""
-        return self._package in _packages(error)
+        return self._package in packages(error)
 
 
 class _Psycopg2(Driver):
@@ -129,6 +147,9 @@ class _Psycopg2(Driver):
         state = self._state(error)
         return state not in ("", "40003") and not state.startswith(self._INCONCLUSIVE)  # 40003: completion unknown
 
+    def _is_outside_transaction(self, error: Exception) -> bool:
+        return self._state(error) == "25P01"  # not a failed transaction, which a rollback to a savepoint revives
+
     def _modes(self) -> list[str]:
         return []  # under autocommit psycopg2 makes the connection's modes the defaults of the session
 
@@ -142,6 +163,9 @@ class _Psycopg3(_Psycopg2):
         if any(base.__name__ == "RawCursor" for base in getattr(connection.cursor_factory, "__mro__", ())):
             self.placeholder = "$1"
 
+    def disconnect(self) -> None:
+        self.connection.pgconn.finish()
+
     def _modes(self) -> list[str]:
         connection, modes = self.connection, []
         if connection.isolation_level is not None:
@@ -154,6 +178,11 @@ class _Psycopg3(_Psycopg2):
 
     def _cursor(self) -> Any:
         return self.connection.cursor(row_factory=lambda _: tuple)
+
+
+class _AdaptedPostgreSQL(_Psycopg2):
+    def _state(self, error: Exception) -> str:
+        return getattr(error, "sqlstate", None) or ""
 
 
 class _MySQL(Driver):
@@ -203,6 +232,11 @@ class _MySQL(Driver):
         return error.args[0] if self._raised(error) and error.args else None
 
 
+class _MySQLConnector(_MySQL):
+    def disconnect(self) -> None:
+        self.connection.disconnect()
+
+
 class _SQLite(Driver):
     """Goes by the texts of errors, which have codes only from Python 3.11 on."""
 
@@ -217,6 +251,15 @@ class _SQLite(Driver):
                 "its own: connect with autocommit=True, or without that argument"
             )
         return bool(self.connection.in_transaction)
+
+    def commits_each_statement(self) -> bool:
+        connection = self.connection
+        autocommit = getattr(connection, "autocommit", None) is True or connection.isolation_level is None
+        return autocommit and not connection.in_transaction
+
+    def disconnect(self) -> None:
+        self.roll_back()  # close() leaves the transaction open while a cursor has rows left
+        self.connection.close()
 
     @contextlib.contextmanager
     def read_only(self) -> Iterator[None]:
@@ -246,7 +289,7 @@ _DRIVERS: dict[str, type[Driver]] = {
     "psycopg2": _Psycopg2,
     "pymysql": _MySQL,
     "MySQLdb": _MySQL,
-    "mysql": _MySQL,
+    "mysql": _MySQLConnector,
     "sqlite3": _SQLite,
 }
 
@@ -254,13 +297,25 @@ _DRIVERS: dict[str, type[Driver]] = {
 def driver_for(connection: Any) -> Driver:
     if inspect.iscoroutinefunction(getattr(connection, "commit", None)):
         raise TypeError("the guard needs a synchronous connection: call it through asyncio.to_thread")
-    for package in _packages(connection):
+    for package in packages(connection):
         if package in _DRIVERS and hasattr(connection, "commit"):
             return _DRIVERS[package](connection, package)
     raise TypeError(
         "the guard needs a connection of psycopg, psycopg2, PyMySQL, mysqlclient, mysql-connector-python or sqlite3, "
         f"not {type(connection).__module__}.{type(connection).__name__}: if that wraps one, pass the driver's own"
     )
+
+
+def adapted_driver_for(connection: Any, dialect: Any) -> Driver:
+    """Is for the synchronous adapter that SQLAlchemy puts around the connection of an asynchronous driver."""
+    if dialect.driver == "aiomysql":
+        return _MySQL(connection, "pymysql")
+    if dialect.driver not in ("asyncpg", "psycopg"):
+        raise TypeError(f"with asyncio the guard needs asyncpg, psycopg or aiomysql, not {dialect.driver}")
+    driver = _AdaptedPostgreSQL(connection, dialect.driver)
+    if dialect.paramstyle == "numeric_dollar":
+        driver.placeholder = "$1"
+    return driver
 
 
 @contextlib.contextmanager
@@ -280,6 +335,6 @@ def _unquote(identifier: str) -> str:
     return identifier[1:-1].replace(2 * quote, quote) if quote in '`"' else identifier
 
 
-def _packages(value: object) -> list[str]:
+def packages(value: object) -> list[str]:
     """Returns the packages that define the class of a value and its bases. So no driver needs to be imported."""
     return [base.__module__.partition(".")[0] for base in value.__class__.__mro__]

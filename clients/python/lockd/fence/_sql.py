@@ -7,11 +7,11 @@ import inspect
 import random
 import time
 from collections.abc import Callable, Iterator
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, TypeVar
 
 from ._drivers import closing, driver_for
-from ._errors import Stale, UnknownOutcome
-from ._token import check_token
+from ._errors import UnknownOutcome
+from ._marks import Column, LowerMark, Marks, NoRow
 
 _T = TypeVar("_T")
 
@@ -22,25 +22,6 @@ _MAXIMUM_BACKOFF = 0.1
 _jitter = random.SystemRandom()  # leaves the sequence of a program that has seeded `random` alone
 
 
-class Column(NamedTuple):
-    """A column that stores marks in the rows that they guard.
-
-    The names are put into statements verbatim. Quote them if SQL requires it, and never take them from untrusted input.
-    """
-
-    table: str
-    key: str  # the column that identifies a row
-    mark: str  # BIGINT NOT NULL DEFAULT 0
-
-
-class _NoRow(LookupError):
-    """The mark has no row, or none that an UPDATE raises."""
-
-
-class _LowerMark(_NoRow):
-    """The mark is below the token: it has not been raised yet, or was inserted after the UPDATE."""
-
-
 class SQLGuard:
     """Runs transactions on a DB-API connection, and refuses those of earlier holders.
 
@@ -49,13 +30,8 @@ class SQLGuard:
     """
 
     def __init__(self, connection: Any, *, marks: Column | None = None) -> None:
-        if marks is not None and not (isinstance(marks, Column) and all(isinstance(n, str) and n for n in marks)):
-            raise TypeError(f"marks is a Column with three names, not {marks!r}")
         self._driver = driver_for(connection)
-        self._own_table = marks is None
-        self._names = marks or Column("fence", "name", "token")
-        self._marks = Column(*map(self._driver.escape, self._names))
-        self._engine_checked = False
+        self._marks = Marks(self._driver, marks)
 
     def run(self, resource: object, token: int, work: Callable[[Any], _T]) -> _T:
         """Raises the mark of `resource` to `token`, calls `work` with a cursor, commits, and returns work's result.
@@ -70,9 +46,9 @@ class SQLGuard:
         After any other error it was rolled back.
         """
         self._check(resource, token, work)
-        with contextlib.suppress(_NoRow):
+        with contextlib.suppress(NoRow):
             return self._retry(lambda: self._attempt(resource, token, work))
-        if self._own_table:
+        if self._marks.own_table:
             self._retry(lambda: self._create_row(resource))
         return self._retry(lambda: self._attempt(resource, token, work))
 
@@ -86,9 +62,7 @@ class SQLGuard:
         return self._retry(lambda: self._attempt_shared(resource, token, work))
 
     def _check(self, resource: object, token: int, work: object) -> None:
-        check_token(token)
-        if self._own_table and not isinstance(resource, str):
-            raise TypeError(f"the name of a resource is a str, not {type(resource).__name__}")
+        self._marks.check(resource, token)
         if not callable(work):
             raise TypeError(f"work is a function that takes a cursor, not {type(work).__name__}")
         if self._driver.in_transaction():
@@ -121,19 +95,16 @@ class SQLGuard:
 
     def _create_row(self, resource: object) -> None:
         # This is a transaction of its own: in MySQL, two that find no row and then insert it are a deadlock.
-        driver = self._driver
-        insert = f"INSERT INTO fence (name, token) VALUES ({driver.placeholder}, 0) {driver.unless_it_exists}"
         with self._begun():
-            self._check_engine()  # the Go guard takes a mark that exists as proof of that
-            driver.execute(insert, resource)
-            driver.commit()
+            self._marks.create(resource)
+            self._driver.commit()
 
     def _attempt(self, resource: object, token: int, work: Callable[[Any], _T]) -> _T:
         with self._begun():
-            self._raise_mark(resource, token)
-            self._check_engine()  # only now is the table known to exist
+            self._marks.raise_to(resource, token)
+            self._marks.check_engine()  # only now is the table known to exist
             result = self._work(work)
-            if not self._own_table:
+            if not self._marks.own_table:
                 self._keep_mark(resource, token)
             self._commit()
         return result
@@ -141,68 +112,25 @@ class SQLGuard:
     def _attempt_shared(self, resource: object, token: int, work: Callable[[Any], _T]) -> _T:
         try:
             return self._read_at_mark(resource, token, work)
-        except _NoRow as found:
-            missing = not isinstance(found, _LowerMark)
-        if missing and self._own_table:
+        except NoRow as found:
+            missing = not isinstance(found, LowerMark)
+        if missing and self._marks.own_table:
             self._create_row(resource)
         # This is a transaction of its own: two readers that share the row's lock and then update it are a deadlock.
         with self._begun():
-            self._update_mark(resource, token, "<")
+            self._marks.update(resource, token, "<")
             self._driver.commit()
         return self._read_at_mark(resource, token, work)
 
     def _read_at_mark(self, resource: object, token: int, work: Callable[[Any], _T]) -> _T:
         try:
             self._driver.begin_reading()
-            self._compare_mark(resource, token, self._driver.for_share)
-            self._check_engine()
+            self._marks.compare(resource, token, self._driver.for_share)
+            self._marks.check_engine()
             with self._driver.read_only():
                 return self._work(work)
         finally:
             self._driver.roll_back()
-
-    def _raise_mark(self, resource: object, token: int) -> None:
-        """Locks the mark's row until the transaction ends."""
-        if self._update_mark(resource, token, "<=") != 1:  # MySQL does not count a row whose mark was equal
-            self._compare_mark(resource, token, self._driver.for_update)
-
-    def _update_mark(self, resource: object, token: int, comparison: str) -> int:
-        table, key, column = self._marks
-        row = f"{key} = {self._driver.placeholder} AND {column} {comparison} {token:d}"
-        return self._driver.execute(f"UPDATE {table} SET {column} = {token:d} WHERE {row}", resource)
-
-    def _compare_mark(self, resource: object, token: int, locking: str) -> None:
-        """Returns only if the mark is the token."""
-        table, key, _ = self._marks
-        mark = self._read_mark(resource, locking)
-        if mark is None or mark < token:
-            error = _NoRow if mark is None else _LowerMark
-            raise error(f"{table} has no row with the {key} {resource!r} that this connection can update")
-        if mark > token:
-            raise Stale(resource, token, mark)
-
-    def _check_engine(self) -> None:
-        if self._engine_checked:
-            return
-        table = self._names.table
-        if engine := self._driver.engine_without_transactions(table):
-            raise RuntimeError(
-                f"the table {table} has the engine {engine}, which has no transactions and can't keep a mark locked: "
-                f"run ALTER TABLE {table} ENGINE=InnoDB"
-            )
-        self._engine_checked = True
-
-    def _read_mark(self, resource: object, locking: str) -> int | None:
-        table, key, column = self._marks
-        query = f"SELECT {column} FROM {table} WHERE {key} = {self._driver.placeholder}{locking}"
-        marks = self._driver.values(query, resource)
-        if len(marks) > 1:
-            raise LookupError(f"{len(marks)} rows of {table} have the {key} {resource!r}: which one is the resource?")
-        if not marks:
-            return None
-        if marks[0] is None:
-            raise ValueError(f"the mark {table}.{column} of {resource!r} is NULL: declare it BIGINT NOT NULL DEFAULT 0")
-        return int(marks[0])
 
     def _work(self, work: Callable[[Any], _T]) -> _T:
         # If the work swallows an error, PostgreSQL turns the COMMIT into a rollback, and no driver says so. After a
@@ -225,11 +153,11 @@ class SQLGuard:
 
     def _keep_mark(self, resource: object, token: int) -> None:
         """Raises the mark again if the work has replaced its row, which puts the column back to its default."""
-        mark = self._read_mark(resource, self._driver.for_update)
+        mark = self._marks.read(resource, self._driver.for_update)
         if mark is None or mark > token:
             raise RuntimeError(f"work has deleted the row of {resource!r} or raised its mark, and was rolled back")
         if mark < token:
-            self._raise_mark(resource, token)
+            self._marks.raise_to(resource, token)
 
     def _commit(self) -> None:
         try:

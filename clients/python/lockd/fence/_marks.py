@@ -1,0 +1,96 @@
+"""The statements on marks, by the section "SQL" of docs/reference/marks.md."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from ._drivers import Driver
+from ._errors import Stale
+from ._token import check_token
+
+
+class Column(NamedTuple):
+    """A column that stores marks in the rows that they guard.
+
+    The names are put into statements verbatim. Quote them if SQL requires it, and never take them from untrusted input.
+    """
+
+    table: str
+    key: str  # the column that identifies a row
+    mark: str  # BIGINT NOT NULL DEFAULT 0
+
+
+class NoRow(LookupError):
+    """The mark has no row, or none that an UPDATE raises."""
+
+
+class LowerMark(NoRow):
+    """The mark is below the token: it has not been raised yet, or was inserted after the UPDATE."""
+
+
+class Marks:
+    """The marks in a column, or else in the table `fence`. The caller begins and ends the transactions."""
+
+    def __init__(self, driver: Driver, marks: Column | None) -> None:
+        if marks is not None and not (isinstance(marks, Column) and all(isinstance(n, str) and n for n in marks)):
+            raise TypeError(f"marks is a Column with three names, not {marks!r}")
+        self.own_table = marks is None
+        self._driver = driver
+        self._names = marks or Column("fence", "name", "token")
+        self._escaped = Column(*map(driver.escape, self._names))
+        self._engine_checked = False
+
+    def check(self, resource: object, token: int) -> None:
+        check_token(token)
+        if self.own_table and not isinstance(resource, str):
+            raise TypeError(f"the name of a resource is a str, not {type(resource).__name__}")
+
+    def create(self, resource: object) -> None:
+        """Inserts a row into the table `fence`, unless it exists."""
+        self.check_engine()  # the Go guard takes a mark that exists as proof of that
+        driver = self._driver
+        insert = f"INSERT INTO fence (name, token) VALUES ({driver.placeholder}, 0) {driver.unless_it_exists}"
+        driver.execute(insert, resource)
+
+    def raise_to(self, resource: object, token: int) -> None:
+        """Locks the mark's row until the transaction ends."""
+        if self.update(resource, token, "<=") != 1:  # MySQL does not count a row whose mark was equal
+            self.compare(resource, token, self._driver.for_update)
+
+    def update(self, resource: object, token: int, comparison: str) -> int:
+        table, key, column = self._escaped
+        row = f"{key} = {self._driver.placeholder} AND {column} {comparison} {token:d}"
+        return self._driver.execute(f"UPDATE {table} SET {column} = {token:d} WHERE {row}", resource)
+
+    def compare(self, resource: object, token: int, locking: str) -> None:
+        """Returns only if the mark is the token."""
+        table, key, _ = self._escaped
+        mark = self.read(resource, locking)
+        if mark is None or mark < token:
+            error = NoRow if mark is None else LowerMark
+            raise error(f"{table} has no row with the {key} {resource!r} that this connection can update")
+        if mark > token:
+            raise Stale(resource, token, mark)
+
+    def check_engine(self) -> None:
+        if self._engine_checked:
+            return
+        table = self._names.table
+        if engine := self._driver.engine_without_transactions(table):
+            raise RuntimeError(
+                f"the table {table} has the engine {engine}, which has no transactions and can't keep a mark locked: "
+                f"run ALTER TABLE {table} ENGINE=InnoDB"
+            )
+        self._engine_checked = True
+
+    def read(self, resource: object, locking: str) -> int | None:
+        table, key, column = self._escaped
+        query = f"SELECT {column} FROM {table} WHERE {key} = {self._driver.placeholder}{locking}"
+        marks = self._driver.values(query, resource)
+        if len(marks) > 1:
+            raise LookupError(f"{len(marks)} rows of {table} have the {key} {resource!r}: which one is the resource?")
+        if not marks:
+            return None
+        if marks[0] is None:
+            raise ValueError(f"the mark {table}.{column} of {resource!r} is NULL: declare it BIGINT NOT NULL DEFAULT 0")
+        return int(marks[0])
