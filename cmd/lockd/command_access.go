@@ -16,7 +16,7 @@ import (
 
 func newAccess() *cobra.Command {
 	return newGroup("access", "Add a team, test access rules, and show rights and usage", "lockd access whoami",
-		newAccessAdd(), newAccessTest(), newAccessWhoAmI(), newAccessUsage(), newAccessDisable())
+		newAccessAdd(), newAccessExport(), newAccessTest(), newAccessWhoAmI(), newAccessUsage(), newAccessDisable())
 }
 
 func newAccessTest() *cobra.Command {

@@ -15,8 +15,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"lockd/internal/product/addresslist"
 	"lockd/internal/product/commandline"
+	"lockd/internal/product/companion"
 	"lockd/internal/product/credentials"
 	"lockd/internal/product/pki"
 )
@@ -114,11 +114,11 @@ func (p teamPlan) write(command *cobra.Command) error {
 	if exists(p.path(p.Name)) {
 		return usageError("%s exists; choose another name, or remove that directory", p.path(p.Name))
 	}
-	endpoints, err := p.endpoints(command)
+	connection, inferred, err := p.connection(command)
 	if err != nil {
 		return err
 	}
-	files, err := p.clientFiles(command, endpoints)
+	files, err := p.clientFiles(command, connection)
 	if err == nil {
 		err = rules.CheckWritable()
 	}
@@ -131,10 +131,13 @@ func (p teamPlan) write(command *cobra.Command) error {
 	if err := rules.Replace(); err != nil {
 		return fmt.Errorf("%w; %s was written, and some rules files may lack the team", err, p.path(p.Name))
 	}
+	if inferred {
+		sayAssumed(command, p.path(p.Name, configName), connection.URLs)
+	}
 	if p.rulesFile != "" {
 		say(command, fmt.Sprintf("only %s has the team; other copies of the rules are out of date, so give --access-rules next time too", p.rulesFile))
 	}
-	_, err = io.WriteString(command.OutOrStdout(), commandline.PlainLines(p.nextSteps(rules.Paths()[0], endpoints)))
+	_, err = io.WriteString(command.OutOrStdout(), commandline.PlainLines(p.nextSteps(rules.Paths()[0], connection.Endpoints)))
 	return err
 }
 
@@ -170,26 +173,28 @@ func (p teamPlan) editedRules() (pki.Files, error) {
 	return files, nil
 }
 
-// endpoints returns those of the administrator.
-func (p teamPlan) endpoints(command *cobra.Command) ([]string, error) {
+// connection has the addresses of the administrator. The URLs are inferred if that companion is missing or outdated.
+func (p teamPlan) connection(command *cobra.Command) (team companion.Settings, inferred bool, err error) {
 	path := p.path(administrator, configName)
-	keys, err := readFile(path, settingNames(command.Root()))
+	admin, err := connectionIn(command, path)
 	if err != nil {
-		return nil, err
+		return team, false, err
 	}
-	if node := keys["endpoints"]; node != nil {
-		if text, err := scalar(node); err == nil && text != "" {
-			return addresslist.Split(text), nil
-		}
+	team = standardConnection(admin.Endpoints)
+	written, err := companion.Read(companion.PathOf(path))
+	if err != nil || !slices.Equal(written.Endpoints, admin.Endpoints) {
+		return team, true, nil
 	}
-	return nil, usageError("%s has no list of endpoints", path)
+	team.URLs = written.URLs
+	return team, false, nil
 }
 
 // clientFiles trusts the same CAs as the administrator, so a team with a secret needs no key of a CA.
-func (p teamPlan) clientFiles(command *cobra.Command, endpoints []string) (files pki.Files, err error) {
-	files, identity := pki.Files{}, certificateConfig
+func (p teamPlan) clientFiles(command *cobra.Command, connection companion.Settings) (files pki.Files, err error) {
+	files = pki.Files{}
 	if p.Secret != "" {
-		files[p.path(p.Name, secretName)], identity = []byte(p.Secret+"\n"), "credential-file: "+besideConfig+secretName+"\n"
+		files[p.path(p.Name, secretName)] = []byte(p.Secret + "\n")
+		connection.Certificate, connection.Key, connection.CredentialFile = "", "", secretName
 	} else if p.signing.directory = p.path(authorityName); exists(p.signing.directory) {
 		err = p.signing.sign(command, func(authorities *pki.Authorities, lifetime time.Duration) error {
 			if err := authorities.CheckTrustedBy(p.path(administrator)); err != nil {
@@ -200,7 +205,7 @@ func (p teamPlan) clientFiles(command *cobra.Command, endpoints []string) (files
 	} else {
 		err = usageError("a certificate needs the CAs in %s; bring them back, or use --secret", p.signing.directory)
 	}
-	files[p.path(p.Name, configName)] = []byte(clientConfig(endpoints, identity))
+	addClientConfig(files, p.path(p.Name, configName), connection)
 	return files, errors.Join(err, files.AddTrustOf(p.path(administrator), p.path(p.Name)))
 }
 

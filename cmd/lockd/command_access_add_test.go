@@ -12,9 +12,10 @@ import (
 
 func TestANewTeamHoldsALockAfterOneCommand(t *testing.T) {
 	t.Parallel()
-	into, grpcPort, _ := serveFromSetup(t)
+	into, grpcPort, httpPort := serveFromSetup(t)
 	config := func(name string) string { return filepath.Join(into, name, configName) }
-	require.NoError(t, os.WriteFile(config("admin"), []byte(clientConfig([]string{"127.0.0.1:" + grpcPort}, certificateConfig)), 0o600))
+	pointAt(t, config("admin"), "127.0.0.1:"+grpcPort)
+	succeed(t, "access export --urls 127.0.0.1:"+httpPort+" --config "+config("admin"))
 	succeed(t, "list --timeout 1m --config "+config("admin"))
 	succeed(t, "access add billing --into "+into)
 	succeed(t, "access add video --secret --quota 7 --into "+into)
@@ -81,7 +82,8 @@ func TestRenewalsAndNewCAsFindTheTeamsThatWereAddedLater(t *testing.T) {
 	}
 	require.Contains(t, lockd(nil, "access", "add", "late").errors, "move the new ones to ca")
 	for path, content := range filesBelow(t, ".") {
-		stays := strings.HasPrefix(path, "ca/") || strings.HasPrefix(path, "new/") || strings.HasSuffix(path, ".yaml") || path == "video/"+secretName
+		stays := strings.HasPrefix(path, "ca/") || strings.HasPrefix(path, "new/") || strings.HasSuffix(path, ".yaml") ||
+			strings.HasSuffix(path, ".json") || path == "video/"+secretName
 		require.Equal(t, stays, content == before[path], path)
 	}
 }

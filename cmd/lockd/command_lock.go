@@ -101,7 +101,9 @@ func runLocked(servers *serverFlags, request *lockRequest, notes io.Writer, envi
 		return commandError(err)
 	}
 	defer command.Dismiss()
+	stopWarning := request.warnIfNested(notes, enclosingLocks(environment), names)
 	held, err := takeLocks(servers, request, reached, notes, names...)
+	stopWarning()
 	if err != nil {
 		return err
 	}

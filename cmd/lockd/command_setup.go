@@ -124,7 +124,7 @@ func (p clusterPlan) files() (pki.Files, error) {
 		}
 	}
 	for _, name := range []string{administrator, exampleApplication} {
-		files[p.clientConfigPath(name)] = []byte(p.clientConfig())
+		addClientConfig(files, p.clientConfigPath(name), p.connection())
 		if err := files.AddClient(filepath.Join(p.directory, name), authorities, name, p.lifetime); err != nil {
 			return nil, err
 		}

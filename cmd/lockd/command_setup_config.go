@@ -6,6 +6,9 @@ import (
 	"net"
 	"strconv"
 	"strings"
+
+	"lockd/internal/product/companion"
+	"lockd/internal/product/pki"
 )
 
 // configName is the name of the configuration files that lockd setup writes.
@@ -68,7 +71,7 @@ client-ca: $CONFIG_DIR/client-ca.pem
 # Who may do what
 access-rules: $CONFIG_DIR/%[5]s
 
-%[4]s`, id, &peers, p.listenConfig(p.hosts[id-1]), p.clientConfig(), rulesName)
+%[4]s`, id, &peers, p.listenConfig(p.hosts[id-1]), clientConfig(p.connection()), rulesName)
 }
 
 // listenConfig binds a member with a host name to all interfaces. On its own machine the name often resolves to a
@@ -83,24 +86,42 @@ func (p clusterPlan) listenConfig(host string) string {
 		p.address(bound, grpcPortOffset), p.address(bound, peerPortOffset), p.address(bound, httpPortOffset), advertised)
 }
 
-func (p clusterPlan) clientConfig() string {
+func (p clusterPlan) connection() companion.Settings {
 	var endpoints []string
 	for _, host := range p.hosts {
 		endpoints = append(endpoints, p.address(host, grpcPortOffset))
 	}
-	return clientConfig(endpoints, certificateConfig)
+	return standardConnection(endpoints)
 }
 
-const certificateConfig = "tls-cert: $CONFIG_DIR/client.pem\ntls-key: $CONFIG_DIR/client.key\n"
+// standardConnection returns the settings of a client with a certificate, for members with the ports of lockd setup.
+func standardConnection(endpoints []string) companion.Settings {
+	connection := companion.Settings{
+		Endpoints: endpoints, TLS: true, CA: "member-ca.pem", Certificate: "client.pem", Key: "client.key",
+	}
+	connection.URLs = urlsAt(connection, httpPortOffset)
+	return connection
+}
 
-// clientConfig returns the settings of a client, which end with those for its identity.
-func clientConfig(endpoints []string, identity string) string {
-	var list strings.Builder
-	for _, endpoint := range endpoints {
-		fmt.Fprintf(&list, "  - %q\n", endpoint)
+// addClientConfig adds the configuration file of a client directory, and its companion.
+func addClientConfig(files pki.Files, path string, connection companion.Settings) {
+	const reminder = "# The client libraries read lockd.json instead. After an edit here, run lockd access export.\n"
+	files[path] = []byte(reminder + clientConfig(connection))
+	files[companion.PathOf(path)] = connection.Encode()
+}
+
+// clientConfig returns the settings of a client, whose files are all beside the configuration.
+func clientConfig(connection companion.Settings) string {
+	var lines strings.Builder
+	for _, endpoint := range connection.Endpoints {
+		fmt.Fprintf(&lines, "  - %q\n", endpoint)
+	}
+	for _, key := range []string{"tls-ca", "tls-cert", "tls-key", "credential-file"} {
+		if name := *connection.Paths()[key]; name != "" {
+			fmt.Fprintf(&lines, "%s: %s%s\n", key, besideConfig, name)
+		}
 	}
 	return fmt.Sprintf(`# How commands such as lockd lock and lockd status reach the cluster. $CONFIG_DIR is the directory of this file.
 endpoints:
-%stls-ca: $CONFIG_DIR/member-ca.pem
-%s`, &list, identity)
+%s`, &lines)
 }

@@ -43,8 +43,8 @@ func TestSetupKeepsKeysPrivateAndThoseOfTheCAsApart(t *testing.T) {
 	succeed(t, "setup 10.0.0.1")
 	files := filesBelow(t, "lockd-cluster")
 	require.Equal(t, []string{
-		"admin/client.key", "admin/client.pem", "admin/lockd.yaml", "admin/member-ca.pem",
-		"app/client.key", "app/client.pem", "app/lockd.yaml", "app/member-ca.pem",
+		"admin/client.key", "admin/client.pem", "admin/lockd.json", "admin/lockd.yaml", "admin/member-ca.pem",
+		"app/client.key", "app/client.pem", "app/lockd.json", "app/lockd.yaml", "app/member-ca.pem",
 		"ca/client-ca.key", "ca/client-ca.pem", "ca/member-ca.key", "ca/member-ca.pem",
 		"member-1/access.yaml", "member-1/client-ca.pem", "member-1/client.key", "member-1/client.pem", "member-1/lockd.yaml",
 		"member-1/member-ca.pem", "member-1/member.key", "member-1/member.pem",

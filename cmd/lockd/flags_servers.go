@@ -14,13 +14,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/client"
+	"lockd/internal/product/addresslist"
 	"lockd/internal/product/certificates"
 	"lockd/internal/product/clienthook"
 	"lockd/internal/product/commandline"
 )
 
 // defaultEndpoints are where `lockd dev` serves.
-var defaultEndpoints = []string{"127.0.0.1:7400", "127.0.0.1:7410", "127.0.0.1:7420"}
+var defaultEndpoints = addresslist.Split(addresslist.Dev)
 
 // serverFlags is how a client command finds the servers.
 type serverFlags struct {

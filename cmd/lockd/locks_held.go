@@ -12,7 +12,7 @@ import (
 )
 
 // grantVariables tell a command about its locks.
-var grantVariables = []string{"LOCKD_TOKEN", "LOCKD_NAME", "LOCKD_SEAT", "LOCKD_TOKENS"}
+var grantVariables = []string{"LOCKD_TOKEN", "LOCKD_NAME", "LOCKD_SEAT", "LOCKD_TOKENS", enclosingVariable}
 
 // heldLocks is the one lock of a command, or its set. Closing the session gives all of them back.
 type heldLocks struct {
@@ -21,12 +21,17 @@ type heldLocks struct {
 	lost    context.Context // ends when one of them is lost
 }
 
-// environment returns the variables of the command. It has none of those that an outer lockd lock has set.
+// environment returns the variables of the command. They replace those that an outer lockd lock has set.
 func (h *heldLocks) environment(inherited []string) []string {
 	environment := slices.DeleteFunc(slices.Clone(inherited), func(entry string) bool {
 		name, _, _ := strings.Cut(entry, "=")
 		return slices.Contains(grantVariables, name)
 	})
+	names := enclosingLocks(inherited)
+	for _, mutex := range h.mutexes {
+		names = append(names, mutex.Name())
+	}
+	environment = append(environment, enclosingVariable+"="+strings.Join(names, "\t"))
 	first := h.mutexes[0]
 	environment = append(environment, fmt.Sprint("LOCKD_TOKEN=", first.Token()), "LOCKD_NAME="+first.Name())
 	if first.Seat() != 0 {

@@ -50,9 +50,15 @@ func applySettings(command *cobra.Command, environment []string) error {
 			return err
 		}
 	}
+	if command.Flags().Lookup("credential-file") != nil { // the command is a client
+		warnings = append(warnings, s.replacedIdentity(command.Flags())...)
+		if command.Name() != exportCommand {
+			warnings = append(warnings, s.outdatedCompanion()...)
+		}
+	}
 	var errs []error
 	command.Flags().VisitAll(func(flag *pflag.Flag) {
-		if !flag.Changed && flag.Name != configSetting {
+		if !flag.Changed {
 			errs = append(errs, s.set(command.Flags(), flag))
 		}
 	})
@@ -81,10 +87,10 @@ func settingNames(root *cobra.Command) []string {
 // commandLineOnly are the flags that are no settings. Those of revoke and watch are about one call: a command under
 // lockd lock has the token of another lock in LOCKD_TOKEN, and no variable may make a revocation unsafe. Nor may one
 // let others into a lock that its command line takes as exclusive. Kubernetes sets LOCKD_PORT for a service named
-// lockd, and the last three describe one team.
+// lockd, and the last three describe one team. Released commands would refuse a file with the key urls.
 var commandLineOnly = []string{
 	"help", commandline.VersionFlag, "token", "now", "reason", "from", "seats", "shared", "seat", "place", "all",
-	"port", "secret", "prefix", "quota",
+	"urls", "print", "port", "secret", "prefix", "quota",
 }
 
 // isSetting reports whether a flag can also be given by a variable.
@@ -105,6 +111,14 @@ func (s *source) set(flags *pflag.FlagSet, flag *pflag.Flag) error {
 		return usageError("configuration %s: %w", where, err)
 	}
 	return setFlag(flags, flag.Name, s.expandPaths(flag, value), where)
+}
+
+// text returns the value of a key in the file, or "" if it has none. set reports values that are malformed.
+func (s *source) text(key string) (value string) {
+	if node := s.keys[key]; node != nil && node.Tag != "!!null" {
+		value, _ = scalar(node)
+	}
+	return value
 }
 
 // expandPaths replaces besideConfig in the value of a flag that takes a path, or a list of them.

@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// Dev lists where lockd dev serves gRPC by default.
+const Dev = "127.0.0.1:7400,127.0.0.1:7410,127.0.0.1:7420"
+
 // blanksInMember matches the blanks in "1 = host:7401", which separate nothing.
 var blanksInMember = regexp.MustCompile(`[ \t]*=[ \t]*`)
 

@@ -1,0 +1,107 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/product/companion"
+)
+
+// pointAt edits the endpoints in the configuration of a client with a certificate, and not in its companion.
+func pointAt(t *testing.T, config string, endpoints ...string) {
+	require.NoError(t, os.WriteFile(config, []byte(clientConfig(standardConnection(endpoints))), 0o600))
+}
+
+func companionOf(t *testing.T, config string) companion.Settings {
+	written, err := companion.Read(companion.PathOf(config))
+	require.NoError(t, err)
+	return written
+}
+
+func TestSetupAndAccessAddWriteWhatExportWould(t *testing.T) {
+	t.Chdir(t.TempDir())
+	succeed(t, "setup a fd00::2 --base-port 8400 --into .")
+	require.Empty(t, lockd(nil, "access", "add", "video", "--secret").errors)
+	files := filesBelow(t, ".")
+	require.JSONEq(t, `{"version": 1, "endpoints": ["a:8400", "[fd00::2]:8400"],
+		"urls": ["https://a:8402", "https://[fd00::2]:8402"],
+		"tls": true, "tls-ca": "member-ca.pem", "credential-file": "secret.key"}`, files["video/lockd.json"])
+	for _, name := range []string{"admin", "app", "video"} {
+		printed := succeed(t, "access export --print --urls a:8402,[fd00::2]:8402 --config "+name+"/lockd.yaml")
+		require.Equal(t, files[name+"/lockd.json"], printed)
+	}
+}
+
+func TestATeamGetsTheURLsOfTheAdministratorOrANote(t *testing.T) {
+	t.Chdir(t.TempDir())
+	add := func(team, url string) (notes string) {
+		got := lockd(nil, "access", "add", team)
+		require.Zero(t, got.code, got.errors)
+		require.Equal(t, []string{url}, companionOf(t, team+"/lockd.yaml").URLs)
+		return got.errors
+	}
+	succeed(t, "setup a --into .")
+	succeed(t, "access export --config admin/lockd.yaml --urls https://balancer")
+	require.Empty(t, add("balanced", "https://balancer"))
+	pointAt(t, "admin/lockd.yaml", "b:7400")
+	require.Contains(t, add("edited", "https://b:7402"), "[https://b:7402] are inferred")
+	require.NoError(t, os.Remove("admin/lockd.json")) // as lockd setup of 0.4.0 leaves it
+	require.Contains(t, add("old", "https://b:7402"), "[https://b:7402] are inferred")
+}
+
+func TestAnEditIsReportedUntilItIsExported(t *testing.T) {
+	t.Parallel()
+	config := configuration(t, "endpoints: "+sharedCluster(t)[0])
+	environment := []string{"LOCKD_CONFIG=" + config}
+	require.Empty(t, lockd(environment, "list").errors, "the command line needs no companion")
+	require.Zero(t, lockd(environment, "access", "export").code)
+	require.NoError(t, os.WriteFile(config, []byte("endpoints: "+strings.Join(sharedCluster(t), ",")), 0o600))
+	require.Contains(t, lockd(environment, "list").errors, "lockd.json, which differs")
+
+	require.Regexp(t, `^lockd: the HTTP addresses \[\S+ \S+\] are inferred`, lockd(environment, "access", "export").errors)
+	require.Empty(t, lockd(environment, "list").errors)
+	var urls []string
+	for _, node := range shared.nodes {
+		urls = append(urls, "http://"+node.HTTPAddress())
+	}
+	require.ElementsMatch(t, urls, companionOf(t, config).URLs)
+}
+
+func TestExportWritesTheFileAndNotTheVariables(t *testing.T) {
+	working := t.TempDir()
+	t.Chdir(working)
+	config := configuration(t, "endpoints: a:1\ntls-ca: ca.pem\ntls-cert: /c.pem\ntls-key: $CONFIG_DIR/c.key")
+	environment := []string{"LOCKD_CONFIG=" + config, "LOCKD_ENDPOINTS=b:1", "LOCKD_CREDENTIAL_FILE=admin.key"}
+	require.Zero(t, lockd(environment, "access", "export", "--urls", "a:2").code)
+	require.Equal(t, companion.Settings{
+		Endpoints: []string{"a:1"}, URLs: []string{"https://a:2"},
+		TLS: true, CA: filepath.Join(working, "ca.pem"), Certificate: "/c.pem", Key: "c.key",
+	}, companionOf(t, config))
+}
+
+func TestAnExportThatFailsChangesNothing(t *testing.T) {
+	t.Chdir(t.TempDir())
+	files := map[string]string{
+		"empty.yaml": "", "app.yaml": "endpoints: " + freeAddresses(t, 1)[0], "app.json": `{"name": "another program"}`,
+	}
+	for name, content := range files {
+		require.NoError(t, os.WriteFile(name, []byte(content), 0o600))
+	}
+	for arguments, cause := range map[string]string{
+		"":                                 "--config is missing",
+		"--config empty.yaml":              "no list of endpoints",
+		"--config app.yaml --urls ftp://a": "--urls",
+		"--config app.yaml --urls a:port":  "--urls",
+		"--config app.yaml --urls a:1":     "remove the file",
+		"--config app.yaml --timeout 0.1":  "without --urls",
+	} {
+		got := lockd(nil, strings.Fields("access export "+arguments)...)
+		require.NotZero(t, got.code, arguments)
+		require.Contains(t, got.errors, cause)
+		require.Equal(t, files, filesBelow(t, "."))
+	}
+}
