@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var python = flag.String("python", "", "also try the certificates with curl, Node.js and this Python")
+var python = flag.String("python", "", "also connect with curl, Node.js and this Python")
 
 // The programs take the arguments ADDRESS CA CERTIFICATE KEY, and make a request that needs a client certificate.
 const (

@@ -1,0 +1,85 @@
+package client
+
+import (
+	"crypto/tls"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// useEnvironment leaves only the given variables of lockd set. It returns a new working directory with two companions.
+func useEnvironment(t *testing.T, variables ...string) (directory string) {
+	for _, entry := range os.Environ() {
+		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "LOCKD_") {
+			t.Setenv(name, "")
+		}
+	}
+	for _, entry := range variables {
+		name, value, _ := strings.Cut(entry, "=")
+		t.Setenv(name, value)
+	}
+	directory = t.TempDir()
+	t.Chdir(directory)
+	require.NoError(t, os.Mkdir("team", 0o700))
+	require.NoError(t, os.WriteFile("empty.json", []byte(`{"version": 1}`), 0o600))
+	require.NoError(t, os.WriteFile("team/lockd.json", []byte(`{"version": 1, "endpoints": ["file:1"],
+		"tls-ca": "ca", "tls-cert": "cert", "tls-key": "key", "credential-file": "secret"}`), 0o600))
+	return directory
+}
+
+func settingsFromEnvironment(t *testing.T, options ...Option) ([]string, settings) {
+	found, err := readEnvironment()
+	require.NoError(t, err)
+	return found.Endpoints, newSettings(append(options, withDefaults(found)))
+}
+
+func TestAnEmptyEnvironmentMeansLockdDev(t *testing.T) {
+	useEnvironment(t)
+	endpoints, s := settingsFromEnvironment(t)
+	require.Equal(t, []string{"127.0.0.1:7400", "127.0.0.1:7410", "127.0.0.1:7420"}, endpoints)
+	require.Nil(t, s.tlsFiles)
+	require.Nil(t, s.credentialPath)
+
+	t.Setenv("LOCKD_TLS", "Yes")
+	_, s = settingsFromEnvironment(t)
+	require.Equal(t, &TLSFiles{}, s.tlsFiles)
+}
+
+func TestOptionsOverrideTheEnvironmentAndThatTheFile(t *testing.T) {
+	directory := useEnvironment(t, "LOCKD_CONFIG=team/lockd.yaml", "LOCKD_TLS_CERT=variable", "LOCKD_TLS_KEY=variable")
+	endpoints, s := settingsFromEnvironment(t, WithTLSFiles(TLSFiles{Key: "option"}))
+	require.Equal(t, []string{"file:1"}, endpoints)
+	require.Equal(t, &TLSFiles{filepath.Join(directory, "team", "ca"), "variable", "option"}, s.tlsFiles)
+	require.Equal(t, filepath.Join(directory, "team", "secret"), *s.credentialPath)
+
+	t.Setenv("LOCKD_ENDPOINTS", "a:1, b:1")
+	t.Setenv("LOCKD_TLS_CA", "variable")
+	t.Setenv("LOCKD_CREDENTIAL_FILE", "variable")
+	endpoints, s = settingsFromEnvironment(t)
+	require.Equal(t, []string{"a:1", "b:1"}, endpoints)
+	require.Equal(t, &TLSFiles{"variable", "variable", "variable"}, s.tlsFiles)
+	require.Equal(t, "variable", *s.credentialPath)
+
+	_, s = settingsFromEnvironment(t, WithTLS(&tls.Config{}), WithCredentialFile("option"))
+	require.Nil(t, s.tlsFiles)
+	require.Equal(t, "option", *s.credentialPath)
+}
+
+func TestAnUnusableEnvironmentNeverMeansLockdDev(t *testing.T) {
+	for variable, cause := range map[string]string{
+		"LOCKD_CONFIG=old.yaml":   "old.json: .*lockd access export",
+		"LOCKD_CONFIG=empty.yaml": `empty.json has no "endpoints"`,
+		"LOCKD_CONFIG=team":       "is a directory.*team.lockd.yaml",
+		"LOCKD_URLS=a:7402":       "LOCKD_URLS has HTTP addresses",
+		"LOCKD_ENDPOINTS=,":       "LOCKD_ENDPOINTS.* no address",
+		"LOCKD_TLS=maybe":         "LOCKD_TLS.*maybe",
+	} {
+		useEnvironment(t, variable)
+		_, err := FromEnvironment()
+		require.Error(t, err, variable)
+		require.Regexp(t, cause, err.Error())
+	}
+}
