@@ -14,9 +14,11 @@ type answer struct {
 }
 
 const (
-	postgresCanceled = "57014"
+	postgresCanceled      = "57014"
+	postgresNoTransaction = "25P01"
 
 	mariaDBRecordChanged = 1020 // under innodb_snapshot_isolation
+	mysqlNoSavepoint     = 1305
 
 	sqlitePrimaryCode       = 0xff // the mask for it
 	sqliteBusy              = 5

@@ -7,6 +7,8 @@
 //	guard := sqlfence.Guard{DB: db, Dialect: sqlfence.PostgreSQL}
 //	err := guard.Tx(ctx, "report", token, func(tx *sql.Tx) error { … })
 //
+// If the transaction belongs to the caller or to a framework, call [Guard.RaiseMark] in it instead.
+//
 // # Where the marks are
 //
 // By default the marks are stored in a table, which has to be created once:

@@ -25,6 +25,10 @@ func (t transaction) stale(highest fence.Token) error {
 	return &fence.StaleError{Resource: fmt.Sprint(t.resource), Token: t.token, Highest: highest}
 }
 
+func (t transaction) missing() error {
+	return fmt.Errorf("sqlfence: no row of %s has the key %v: %w", t.Marks.Table, t.resource, sql.ErrNoRows)
+}
+
 func (t transaction) ambiguous(rows int64) error {
 	return fmt.Errorf("sqlfence: %d rows of %s have the key %v: which one is the resource?",
 		rows, t.Marks.Table, t.resource)

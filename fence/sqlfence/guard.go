@@ -37,7 +37,7 @@ type Column struct {
 // Tx runs operation in a transaction, unless the mark of resource is already higher than token. It raises the mark and
 // commits it together with the operation's changes. resource is the name of the mark or, if the guard has a Column, the
 // key of its row. token is the lock's token: fence.Token(client.Token(ctx)). Everything that a holder does under its
-// lock must go through Tx or ReadShared, including reads.
+// lock must go through Tx, ReadShared or RaiseMark, including reads.
 //
 // Transactions on the same resource are serialized. Tx waits for running transactions, and retries its own after a
 // serialization failure or a deadlock, until ctx is done. So operation may run several times, and must reset any
@@ -58,17 +58,10 @@ func (g Guard) Tx(ctx context.Context, resource any, token fence.Token, operatio
 // retry makes attempts at a transaction while its mark is missing or it collides with others.
 func (g Guard) retry(ctx context.Context, resource any, token fence.Token, operation func(*sql.Tx) error,
 	attempt func(transaction, context.Context) error) error {
-	if token == 0 {
-		return fence.ErrNoToken
-	}
-	if token > math.MaxInt64 {
-		return fmt.Errorf("sqlfence: token %d does not fit into a BIGINT", token)
-	}
-	statements, err := g.statements()
+	t, err := g.newTransaction(resource, token, operation)
 	if err != nil {
 		return err
 	}
-	t := transaction{g, statements, resource, token, operation}
 	for pause := time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
 		err := attempt(t, ctx)
 		if errors.Is(err, errNoMark) {
@@ -89,13 +82,24 @@ func (g Guard) retry(ctx context.Context, resource any, token fence.Token, opera
 	}
 }
 
-// transaction is one call of Tx or ReadShared.
+// transaction is one call of Tx, ReadShared or RaiseMark.
 type transaction struct {
 	Guard
 	statements
 	resource  any
 	token     fence.Token
 	operation func(*sql.Tx) error
+}
+
+func (g Guard) newTransaction(resource any, token fence.Token, operation func(*sql.Tx) error) (transaction, error) {
+	if token == 0 {
+		return transaction{}, fence.ErrNoToken
+	}
+	if token > math.MaxInt64 {
+		return transaction{}, fmt.Errorf("sqlfence: token %d does not fit into a BIGINT", token)
+	}
+	statements, err := g.statements()
+	return transaction{g, statements, resource, token, operation}, err
 }
 
 func (t transaction) run(ctx context.Context) error {
@@ -177,9 +181,9 @@ func (t transaction) keepMark(ctx context.Context, tx *sql.Tx) error {
 // transactions that find no row and then insert it are a deadlock.
 func (t transaction) createMark(ctx context.Context) error {
 	if t.create == "" {
-		return fmt.Errorf("sqlfence: no row of %s has the key %v: %w", t.Marks.Table, t.resource, sql.ErrNoRows)
+		return t.missing()
 	}
-	if err := t.checkEngine(ctx); err != nil {
+	if err := t.checkEngine(ctx, t.DB); err != nil {
 		return err
 	}
 	if _, err := t.DB.ExecContext(ctx, t.create, t.resource); err != nil {
@@ -188,14 +192,19 @@ func (t transaction) createMark(ctx context.Context) error {
 	return errRepeat
 }
 
+// querier is a [sql.DB] or a [sql.Tx].
+type querier interface {
+	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
+}
+
 // checkEngine refuses a table of marks that can't keep a row locked. A Guard has no state in which to remember the
 // answer, so it asks only for a new mark.
-func (t transaction) checkEngine(ctx context.Context) error {
+func (t transaction) checkEngine(ctx context.Context, db querier) error {
 	if t.Dialect != MySQL {
 		return nil
 	}
 	var engine string
-	switch err := t.DB.QueryRowContext(ctx, engineWithoutTransactions).Scan(&engine); {
+	switch err := db.QueryRowContext(ctx, engineWithoutTransactions).Scan(&engine); {
 	case errors.Is(err, sql.ErrNoRows):
 		return nil
 	case err != nil:

@@ -1,0 +1,87 @@
+package sqlfence
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+
+	"lockd/fence"
+)
+
+var errNoTransaction = errors.New("sqlfence: RaiseMark protects nothing outside a transaction")
+
+// RaiseMark raises the mark of resource to token in a transaction that the caller owns, or returns a
+// [fence.StaleError]. The mark stays locked until tx ends. Commit before you release the lock. The arguments are those
+// of [Guard.Tx], and the guard needs neither DB nor Isolation.
+//
+// If RaiseMark fails, for whatever reason, it rolls tx back: later statements and Commit return [sql.ErrTxDone]. After
+// a serialization failure, a deadlock or a busy database, the caller may begin again.
+//
+// What tx has read before the call may be stale, and in MySQL and MariaDB so may its whole snapshot. Read after the
+// call, and there with FOR UPDATE. A rollback to an earlier savepoint undoes the call. So does replacing or deleting a
+// row that has its mark in a Column.
+func (g Guard) RaiseMark(ctx context.Context, tx *sql.Tx, resource any, token fence.Token) error {
+	if tx == nil {
+		return errNoTransaction
+	}
+	t, err := g.newTransaction(resource, token, nil)
+	if err == nil {
+		err = t.join(ctx, tx)
+	}
+	if err != nil {
+		_ = tx.Rollback() // tx is done even if this fails
+	}
+	return err
+}
+
+// join raises the mark in the caller's transaction.
+func (t transaction) join(ctx context.Context, tx *sql.Tx) error {
+	if err := t.Dialect.checkOpen(ctx, tx); err != nil {
+		return err
+	}
+	if t.create != "" {
+		if err := t.createMarkIn(ctx, tx); err != nil {
+			return err
+		}
+	}
+	err := t.raiseMark(ctx, tx)
+	if errors.Is(err, errRepeat) {
+		err = t.raiseMark(ctx, tx) // the row has just appeared, and is locked by now
+	}
+	if errors.Is(err, errNoMark) {
+		return t.missing()
+	}
+	return err
+}
+
+// checkOpen refuses a transaction that has ended unknown to database/sql, as in MySQL after a deadlock or DDL.
+func (d Dialect) checkOpen(ctx context.Context, tx *sql.Tx) error {
+	if d == SQLite { // where a savepoint needs no transaction
+		if _, err := tx.ExecContext(ctx, "BEGIN"); err == nil {
+			return errNoTransaction
+		}
+		return nil
+	}
+	_, err := tx.ExecContext(ctx, "SAVEPOINT lockd_fence")
+	if err == nil {
+		_, err = tx.ExecContext(ctx, "RELEASE SAVEPOINT lockd_fence")
+	}
+	if a := d.answer(err); a.state == postgresNoTransaction || a.mysql == mysqlNoSavepoint {
+		return errNoTransaction
+	}
+	return err
+}
+
+// createMarkIn inserts a mark that refuses nobody, unless there is one. It does not look first, because in MySQL two
+// transactions that find no row and then insert it are a deadlock.
+func (t transaction) createMarkIn(ctx context.Context, tx *sql.Tx) error {
+	if _, err := tx.ExecContext(ctx, t.create, t.resource); err != nil || t.Dialect != MySQL {
+		return err
+	}
+	// An engine without transactions keeps the row of a refused call, so only the mark tells that it is unused.
+	var mark fence.Token
+	if err := tx.QueryRowContext(ctx, t.read, t.resource).Scan(&mark); err != nil || mark > 0 {
+		return err
+	}
+	return t.checkEngine(ctx, tx)
+}
