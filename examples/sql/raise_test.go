@@ -205,5 +205,6 @@ func TestRaiseMarkKeepsRefusingMyISAM(t *testing.T) {
 	require.NoError(t, err)
 	for range 2 {
 		require.ErrorContains(t, guard.RaiseMark(t.Context(), begin(t, guard), "report", later), "ENGINE=InnoDB")
+		require.ErrorContains(t, write(t.Context(), guard, later, "unguarded"), "ENGINE=InnoDB")
 	}
 }

@@ -78,10 +78,14 @@ func (t transaction) createMarkIn(ctx context.Context, tx *sql.Tx) error {
 	if _, err := tx.ExecContext(ctx, t.create, t.resource); err != nil || t.Dialect != MySQL {
 		return err
 	}
-	// An engine without transactions keeps the row of a refused call, so only the mark tells that it is unused.
+	// The engine is checked only now, and only for an unused mark: in MySQL that query begins the snapshot.
 	var mark fence.Token
 	if err := tx.QueryRowContext(ctx, t.read, t.resource).Scan(&mark); err != nil || mark > 0 {
 		return err
 	}
-	return t.checkEngine(ctx, tx)
+	err := t.checkEngine(ctx, tx)
+	if err != nil { // such an engine can't roll back, and Tx takes a row as proof of a good engine
+		_, _ = tx.ExecContext(ctx, "DELETE FROM fence WHERE name = ? AND token = 0", t.resource)
+	}
+	return err
 }

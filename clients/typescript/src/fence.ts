@@ -73,7 +73,7 @@ async function raise(database: Database, marks: Column, resource: string, token:
   if (marks === FENCE) await database.rows(database.createMark, resource);
   const mark = await lockMark(database, marks, resource);
   if (mark > token) throw new Stale(resource, token, mark);
-  if (mark === 0n) await database.checkEngine?.(marks.table);
+  if (mark === 0n) await database.checkEngine?.(marks.table, resource);
   // An equal mark is written too, so that PostgreSQL fails a transaction whose snapshot lacks this one.
   const [first, second] = database.parameters;
   const update = `UPDATE ${marks.table} SET ${marks.mark} = ${first} WHERE ${marks.key} = ${second}`;

@@ -6,8 +6,8 @@ export interface Database {
   readonly createMark: string;
   rows(statement: string, ...values: string[]): Promise<unknown[][]>;
   inTransaction(): Promise<boolean>;
-  /** Throws if the table can't keep a row locked. */
-  checkEngine?(table: string): Promise<void>;
+  /** Throws if the table can't keep a row locked. It may begin the snapshot, so lock the mark first. */
+  checkEngine?(table: string, resource: string): Promise<void>;
   /** Undoes the transaction and whatever the caller adds to it. A ROLLBACK would let later statements autocommit. */
   preventCommit(): Promise<void>;
 }

@@ -31,9 +31,12 @@ export function mysql(given: MySQLConnection): Database {
       return (serverStatus & IN_TRANSACTION) !== 0 || (serverStatus & AUTOCOMMIT) === 0;
     },
 
-    async checkEngine(table) {
+    async checkEngine(table, resource) {
       const [engine] = await this.rows(ENGINE_WITHOUT_TRANSACTIONS, table);
-      if (engine) throw new Error(`lockd: ${engine} can't keep a mark locked: run ALTER TABLE ${table} ENGINE=InnoDB`);
+      if (!engine) return;
+      // Such an engine can't roll back, and the Go guard takes a row as proof of a good engine.
+      if (table === "fence") await this.rows("DELETE FROM fence WHERE name = ? AND token = 0", resource);
+      throw new Error(`lockd: ${engine} can't keep a mark locked: run ALTER TABLE ${table} ENGINE=InnoDB`);
     },
 
     // MySQL has no state in which COMMIT fails and ROLLBACK works, so the connection has to end.

@@ -180,6 +180,7 @@ if (isMySQL) {
   test("MyISAM is refused each time", async () => {
     await pool.query("ALTER TABLE fence ENGINE=MyISAM");
     for (const token of [EARLIER, LATER]) await assert.rejects(present(token), /ENGINE=InnoDB/);
+    assert.equal(await value(pool, "SELECT count(*) FROM fence"), "0");
     await pool.query("ALTER TABLE fence ENGINE=InnoDB");
   });
 } else {
