@@ -34,6 +34,11 @@ type PastGrant struct {
 	Seat   int  // of the holder of a semaphore, from 1; else zero
 
 	Identity string // as in Holder
+
+	// Waited is how long the holder had waited in the servers' queue. WaitKnown is false, and Waited is zero, if the
+	// server is too old to tell, or has the grant from a snapshot.
+	Waited    time.Duration
+	WaitKnown bool
 }
 
 // History returns the last grants of the lock name. Members keep histories in bounded memory, so the result says from
@@ -49,7 +54,7 @@ func (c *Client) History(ctx context.Context, name string) (History, error) {
 	for _, g := range listed.Grants {
 		past := PastGrant{
 			Token: uint64(g.Token), Session: uint64(g.Session), Owner: g.Owner, GrantedAt: timeOfDay(g.GrantedAt),
-			Identity: g.Identity,
+			Identity: g.Identity, Waited: g.Waited, WaitKnown: g.WaitKnown,
 			Duration: g.Duration, Revocation: revocationOf(g.Revocation), Cause: g.Cause.String(), EndedAt: timeOfDay(g.EndedAt),
 			Seats: g.Shape.Seats(), Shared: g.Shape == lockfsm.Shared, Seat: int(g.Seat),
 		}

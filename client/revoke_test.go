@@ -49,7 +49,7 @@ func TestARevocationIsSeenByHolderRenewAndHistory(t *testing.T) {
 		past := history.Grants[0]
 		require.Equal(t, client.PastGrant{
 			Token: grant.Token, Session: grant.Session, Owner: "ann", GrantedAt: holder.GrantedAt, Duration: past.Duration,
-			Revocation: byAnn, Cause: "forced", EndedAt: past.EndedAt,
+			Revocation: byAnn, Cause: "forced", EndedAt: past.EndedAt, WaitKnown: true,
 		}, past)
 		require.WithinDuration(t, time.Now(), past.EndedAt, time.Minute)
 	})

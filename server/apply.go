@@ -104,7 +104,11 @@ func (s *Server) applyEntry(e *raft.Entry) {
 func (s *Server) publishEvents() {
 	for i := range s.applied.Events {
 		e := &s.applied.Events[i]
-		if s.watchers.publish(e); e.Kind == lockfsm.EventEnded {
+		s.watchers.publish(e)
+		switch e.Kind {
+		case lockfsm.EventGranted:
+			s.pastGrants.waits.add(e)
+		case lockfsm.EventEnded:
 			s.pastGrants.add(e)
 		}
 	}

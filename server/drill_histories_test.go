@@ -14,8 +14,8 @@ import (
 	"lockd/sim/draw"
 )
 
-// The bytes that a lock's history and each of its grants count as beside their texts, by transport/README.md.
-const lockOverhead, grantOverhead = 160, 96
+// The bytes that a lock's history and each of its grants count as beside their texts.
+const lockOverhead, grantOverhead = 160, 104
 
 // families are how the names of a drill begin. A member shares the memory for histories fairly among such groups.
 var families = []string{"video/", "nightly-", "Zone.", "étage/"}
@@ -24,13 +24,14 @@ type historyDrill struct {
 	*drill
 	reached *reached
 	ended   map[string][]server.Grant // by lock, the oldest first
-	noted   int                       // events that are in ended
+	waited  map[lockfsm.Place]time.Duration
+	noted   int // events that are in ended
 }
 
 // drillHistories ends more grants than a member can remember, and checks which ones it forgets.
 func drillHistories(run *testtune.Run, reached *reached) {
 	d := draw.New(run.Seed, "histories")
-	h := &historyDrill{reached: reached, ended: map[string][]server.Grant{}}
+	h := &historyDrill{reached: reached, ended: map[string][]server.Grant{}, waited: map[lockfsm.Place]time.Duration{}}
 	h.drill = newDrill(run, d, 1000, draw.Pick(d, 1<<10, 8<<10, 32<<10, 1<<20))
 	h.follower.Cut(true)
 	if d.Chance(draw.Million / 64) { // few drills, because it takes long
@@ -64,10 +65,14 @@ func (h *historyDrill) step() {
 func (h *historyDrill) audit() {
 	h.run.Note("the histories of all locks are listed")
 	for ; h.noted < len(h.events); h.noted++ {
-		if e := &h.events[h.noted]; e.Kind == lockfsm.EventEnded {
+		switch e := &h.events[h.noted]; e.Kind {
+		case lockfsm.EventGranted:
+			h.waited[e.Place] = e.Duration
+		case lockfsm.EventEnded:
 			h.ended[e.Name] = append(h.ended[e.Name], server.Grant{
 				Token: e.Token, Session: e.Session, Owner: e.Owner, GrantedAt: e.GrantedAt, Duration: e.Duration,
 				Revocation: e.Revocation, Cause: e.Cause, EndedAt: e.At, EndedRevision: e.Revision,
+				Waited: h.waited[e.Place], WaitKnown: true,
 			})
 		}
 	}

@@ -46,12 +46,16 @@ type Grant struct {
 	Shape      lockfsm.Shape
 	Seat       lockfsm.Seat
 
+	WaitKnown bool // false if the member has the grant from a snapshot
+
 	// These are zero if the grant has not ended.
 	Cause         lockfsm.Cause
 	EndedAt       lockfsm.UnixTime
 	EndedRevision uint64
 
 	Identity string // as in lockfsm.LockView
+
+	Waited time.Duration // in the queue, in cluster time; zero unless WaitKnown
 }
 
 func (s *Server) history(q History) HistoryListed {
@@ -63,7 +67,7 @@ func (s *Server) history(q History) HistoryListed {
 		}
 		if !e.Kept {
 			answer.Grants = slices.Insert(answer.Grants, 0, Grant{})
-			answer.Grants[0].describe(&e)
+			answer.Grants[0].describe(&e, &s.pastGrants.waits)
 		}
 	}
 	answer.Grants, answer.Horizon = s.pastGrants.of(q.Name, answer.Grants)
@@ -71,9 +75,10 @@ func (s *Server) history(q History) HistoryListed {
 }
 
 // describe fills in a zero Grant from an EventEnded or an EventPresent.
-func (g *Grant) describe(e *lockfsm.Event) {
+func (g *Grant) describe(e *lockfsm.Event, waits *holderWaits) {
 	g.Token, g.Session, g.Owner, g.GrantedAt, g.Duration, g.Revocation = e.Token, e.Session, e.Owner, e.GrantedAt, e.Duration, e.Revocation
 	g.Shape, g.Seat, g.Identity = e.Shape, e.Seat, e.Identity
+	g.Waited, g.WaitKnown = waits.of(e.Place)
 	if e.Kind == lockfsm.EventEnded {
 		g.Cause, g.EndedAt, g.EndedRevision = e.Cause, e.At, e.Revision
 	}

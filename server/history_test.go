@@ -27,9 +27,9 @@ func TestARestartChangesNoTimeOfDay(t *testing.T) {
 	c.grant(holder, 2, "ab")
 	before := c.history("a")
 	require.Equal(t, []Grant{
-		{Token: 2, Session: holder, Owner: "somebody", GrantedAt: noon + 12_000},
+		{Token: 2, Session: holder, Owner: "somebody", GrantedAt: noon + 12_000, WaitKnown: true},
 		{
-			Token: 1, Session: session, Owner: "somebody", GrantedAt: noon, Duration: 10 * time.Second,
+			Token: 1, Session: session, Owner: "somebody", GrantedAt: noon, Duration: 10 * time.Second, WaitKnown: true,
 			Cause: lockfsm.CauseExpired, EndedAt: noon + 10_000, EndedRevision: before.Grants[1].EndedRevision,
 		},
 	}, before.Grants)
@@ -47,6 +47,23 @@ func TestARestartChangesNoTimeOfDay(t *testing.T) {
 	require.InDelta(t, int64(noon+3_600_000), int64(after[0].EndedAt), 10_000)
 	require.Equal(t, lockfsm.CauseForced, after[0].Cause)
 	require.Empty(t, c.history("b").Grants)
+}
+
+func TestAWaitIsKnownUnlessItsGrantIsFromASnapshot(t *testing.T) {
+	past := pastGrants{maxBytes: 1 << 20}
+	past.skipTo(lockfsm.New())
+	past.waits.restoredAt = 10
+	waits := map[lockfsm.Place]time.Duration{8: time.Minute, 9: 0, 11: 0, 12: time.Second} // 10 was granted before
+	for place, waited := range waits {
+		past.waits.add(&lockfsm.Event{Kind: lockfsm.EventGranted, Name: "a", Place: place, Duration: waited})
+	}
+	for place := lockfsm.Place(8); place <= 12; place++ {
+		past.add(&lockfsm.Event{Kind: lockfsm.EventEnded, Name: "a", Place: place, Duration: time.Hour})
+		grants, _ := past.of("a", nil)
+		require.Equal(t, waits[place], grants[0].Waited)
+		require.Equal(t, place != 10, grants[0].WaitKnown)
+	}
+	require.Empty(t, past.waits.byPlace)
 }
 
 func TestAStampIsWrittenOnlyWhenTheClockHasMoved(t *testing.T) {

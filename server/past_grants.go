@@ -4,7 +4,7 @@ import "lockd/lockfsm"
 
 // The sizes in memory of a Grant and of a lock's history, beside their texts.
 const (
-	grantOverhead   = 96
+	grantOverhead   = 104
 	historyOverhead = 160
 )
 
@@ -21,6 +21,7 @@ type pastGrants struct {
 	groups   int // below the root
 	maxBytes int
 	unfiled  []endedGrant
+	waits    holderWaits
 }
 
 type endedGrant struct {
@@ -47,7 +48,7 @@ func grantTextBytes(g *Grant) int {
 
 // skipTo is called for a machine that was restored from a snapshot. What has ended until then is not known here.
 func (p *pastGrants) skipTo(m *lockfsm.Machine) {
-	*p = pastGrants{byName: map[string]*lockHistory{}, maxBytes: p.maxBytes}
+	*p = pastGrants{byName: map[string]*lockHistory{}, maxBytes: p.maxBytes, waits: newHolderWaits(m)}
 	if m.Last() == 0 { // not Counts: a recovered cluster counts from zero, and its locks have a past
 		return
 	}
@@ -57,7 +58,9 @@ func (p *pastGrants) skipTo(m *lockfsm.Machine) {
 // add remembers the grant of an EventEnded.
 func (p *pastGrants) add(e *lockfsm.Event) {
 	p.unfiled = append(p.unfiled, endedGrant{name: e.Name})
-	if p.unfiled[len(p.unfiled)-1].describe(e); len(p.unfiled) == filingBatch {
+	p.unfiled[len(p.unfiled)-1].describe(e, &p.waits)
+	p.waits.forget(e.Place)
+	if len(p.unfiled) == filingBatch {
 		p.fileAll()
 	}
 }

@@ -3,6 +3,7 @@ package wire
 import (
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"lockd/lockfsm"
@@ -33,12 +34,16 @@ func historyListedFromProto(m *lockdv1.HistoryResponse) server.HistoryListed {
 }
 
 func grantToProto(g server.Grant) *lockdv1.Grant {
-	return &lockdv1.Grant{
+	m := &lockdv1.Grant{
 		Token: uint64(g.Token), Session: uint64(g.Session), Owner: readable(g.Owner), GrantedAt: timestamp(g.GrantedAt),
 		Duration: duration(g.Duration), Revocation: revocationToProto(g.Revocation),
 		Cause: g.Cause.String(), EndedAt: timestamp(g.EndedAt), EndedRevision: g.EndedRevision,
 		Seats: seatsToProto(g.Shape), Shared: g.Shape == lockfsm.Shared, Seat: uint32(g.Seat), Identity: readable(g.Identity),
 	}
+	if g.WaitKnown {
+		m.Waited = durationpb.New(g.Waited) // also if it is zero
+	}
+	return m
 }
 
 func grantFromProto(m *lockdv1.Grant) server.Grant {
@@ -47,6 +52,7 @@ func grantFromProto(m *lockdv1.Grant) server.Grant {
 		GrantedAt: unixTime(m.GetGrantedAt()), Duration: m.GetDuration().AsDuration(), Revocation: revocationFromProto(m.GetRevocation()),
 		Cause: causeNamed(m.GetCause()), EndedAt: unixTime(m.GetEndedAt()), EndedRevision: m.GetEndedRevision(),
 		Shape: shapeFromProto(m), Seat: lockfsm.Seat(m.GetSeat()), Identity: m.GetIdentity(),
+		Waited: m.GetWaited().AsDuration(), WaitKnown: m.GetWaited() != nil,
 	}
 }
 

@@ -20,7 +20,8 @@ type grantRow struct {
 	Identity   string         `json:"identity,omitzero"`
 	GrantedAt  moment         `json:"grantedAt"`
 	Duration   length         `json:"duration"`
-	Cause      string         `json:"cause"` // empty: the grant has not ended
+	Waited     *length        `json:"waited"` // nil: the server does not know
+	Cause      string         `json:"cause"`  // empty: the grant has not ended
 	EndedAt    moment         `json:"endedAt"`
 	Revocation *revocationRow `json:"revocation"`
 	shapeRow
@@ -38,7 +39,8 @@ func newHistory() *cobra.Command {
 	command := &cobra.Command{
 		Use: "history NAME", Short: "List the last grants of a lock", Args: takes("NAME"),
 		Example: "lockd history app/report",
-		Long: `List the last grants of a lock, the newest first: who held it, from when, for how long, and how each grant has ended.
+		Long: `List the last grants of a lock, the newest first: who held it, from when, for how long, how long the holder had
+waited, and how each grant has ended.
 
 Members keep histories in bounded memory, so the last line says from when on the list is complete. For a durable record,
 use the members' logs (lockd serve --log-events).`,
@@ -79,22 +81,37 @@ func historyOf(name string, answer client.History) history {
 		h.Grants = append(h.Grants, grantRow{
 			Token: number(g.Token), Session: number(g.Session), Owner: g.Owner, GrantedAt: moment(g.GrantedAt),
 			Duration: length(g.Duration), Cause: g.Cause, EndedAt: moment(g.EndedAt), Revocation: revocationOf(g.Revocation),
-			shapeRow: shapeRow{g.Seats, g.Shared, g.Seat}, Identity: g.Identity,
+			shapeRow: shapeRow{g.Seats, g.Shared, g.Seat}, Identity: g.Identity, Waited: waitOf(g),
 		})
 	}
 	return h
 }
 
+func waitOf(g client.PastGrant) *length {
+	if !g.WaitKnown {
+		return nil
+	}
+	return new(length(g.Waited))
+}
+
 func (h history) text(table io.Writer) {
 	if len(h.Grants) > 0 {
 		shapes := shapeColumn(slices.ContainsFunc(h.Grants, grantRow.hasShape))
-		row(table, shapes.cells("TOKEN", "SHAPE", "GRANTED", "HELD", "OWNER", "END")...)
+		row(table, shapes.cells("TOKEN", "SHAPE", "GRANTED", "HELD", "WAITED", "OWNER", "END")...)
 		for _, g := range h.Grants {
-			row(table, shapes.cells(g.Token, g.shapeText(), g.GrantedAt, g.Duration, ownerText(g.Owner, g.Identity), g.end())...)
+			owner := ownerText(g.Owner, g.Identity)
+			row(table, shapes.cells(g.Token, g.shapeText(), g.GrantedAt, g.Duration, g.waitText(), owner, g.end())...)
 		}
 		row(table)
 	}
 	row(table, h.completeness())
+}
+
+func (g grantRow) waitText() string {
+	if g.Waited == nil {
+		return dash("")
+	}
+	return g.Waited.String()
 }
 
 func (g grantRow) end() string {

@@ -20,7 +20,7 @@ func TestTheHistoryTellsHowEachGrantHasEnded(t *testing.T) {
 	_, session := holdForAMinute(t, name, "--owner", "second")
 	require.Zero(t, ask(t, "sessions", "close", session).code)
 	holdForAMinute(t, name, "--owner", "third")
-	require.Regexp(t, `^TOKEN +GRANTED +HELD +OWNER +END\n.* third +still held\n.* second +forced\n.* first +closed\n\nThe history is complete`,
+	require.Regexp(t, `^TOKEN +GRANTED +HELD +WAITED +OWNER +END\n.* 0s +third +still held\n.* second +forced\n.* first +closed\n\nThe history is complete`,
 		ask(t, "history", name).out)
 }
 
@@ -43,8 +43,17 @@ func TestAHistoryAsJSON(t *testing.T) {
 		EndedAt: threeAtNight.Add(time.Minute), Revocation: &client.Revocation{By: "ann", Reason: "it hangs"},
 	}}})
 	require.JSONEq(t, `{"name":"x","completeAfterRevision":"7","completeAfter":null,"grants":[{"token":"3","session":"4","owner":"a",
-		"grantedAt":"2026-01-02T03:00:00.000Z","duration":"60s","cause":"lease_over","endedAt":"2026-01-02T03:01:00.000Z",
+		"grantedAt":"2026-01-02T03:00:00.000Z","duration":"60s","waited":null,"cause":"lease_over","endedAt":"2026-01-02T03:01:00.000Z",
 		"revocation":{"by":"ann","reason":"it hangs","atMost":"0s"}}]}`, printed(t, "json", func(p *printer) error { return p.print(h, h.text) }))
+}
+
+func TestAHistoryTellsAnUnknownWaitFromNone(t *testing.T) {
+	h := historyOf("x", client.History{Grants: []client.PastGrant{
+		{Owner: "slow", Waited: 1500 * time.Millisecond, WaitKnown: true}, {Owner: "prompt", WaitKnown: true}, {Owner: "old"},
+	}})
+	show := func(p *printer) error { return p.print(h, h.text) }
+	require.Regexp(t, `(?s) 1.5s +slow .* 0s +prompt .* - +old `, printed(t, "text", show))
+	require.Regexp(t, `"waited":"1.500s".*"waited":"0s".*"waited":null`, printed(t, "json", show))
 }
 
 func TestAnAgeIsUnknownWithoutAHolderOrTheServersTime(t *testing.T) {

@@ -1629,7 +1629,10 @@ type Grant struct {
 	// The seat that the holder of a semaphore has, from 1. Else zero.
 	Seat uint32 `protobuf:"varint,12,opt,name=seat,proto3" json:"seat,omitempty"`
 	// As in Lock.
-	Identity      string `protobuf:"bytes,13,opt,name=identity,proto3" json:"identity,omitempty"`
+	Identity string `protobuf:"bytes,13,opt,name=identity,proto3" json:"identity,omitempty"`
+	// How long the holder had waited in the queue, in cluster time. Absent if the member does not know: it has the grant
+	// from a snapshot, or its version is too old.
+	Waited        *durationpb.Duration `protobuf:"bytes,14,opt,name=waited,proto3" json:"waited,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1753,6 +1756,13 @@ func (x *Grant) GetIdentity() string {
 		return x.Identity
 	}
 	return ""
+}
+
+func (x *Grant) GetWaited() *durationpb.Duration {
+	if x != nil {
+		return x.Waited
+	}
+	return nil
 }
 
 type WatchRequest struct {
@@ -6685,7 +6695,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x06grants\x18\x01 \x03(\v2\x0f.lockd.v1.GrantR\x06grants\x126\n" +
 	"\x17complete_after_revision\x18\x02 \x01(\x04R\x15completeAfterRevision\x12A\n" +
 	"\x0ecomplete_after\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\rcompleteAfter\x12\x1a\n" +
-	"\brevision\x18\x04 \x01(\x04R\brevision\"\xdb\x03\n" +
+	"\brevision\x18\x04 \x01(\x04R\brevision\"\x8e\x04\n" +
 	"\x05Grant\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\x04R\x05token\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x14\n" +
@@ -6703,7 +6713,8 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	" \x01(\rR\x05seats\x12\x16\n" +
 	"\x06shared\x18\v \x01(\bR\x06shared\x12\x12\n" +
 	"\x04seat\x18\f \x01(\rR\x04seat\x12\x1a\n" +
-	"\bidentity\x18\r \x01(\tR\bidentityB\r\n" +
+	"\bidentity\x18\r \x01(\tR\bidentity\x121\n" +
+	"\x06waited\x18\x0e \x01(\v2\x19.google.protobuf.DurationR\x06waitedB\r\n" +
 	"\v_revocation\">\n" +
 	"\fWatchRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x16\n" +
@@ -7332,166 +7343,167 @@ var file_lockd_v1_lockd_proto_depIdxs = []int32{
 	71,  // 13: lockd.v1.Grant.duration:type_name -> google.protobuf.Duration
 	10,  // 14: lockd.v1.Grant.revocation:type_name -> lockd.v1.Revocation
 	72,  // 15: lockd.v1.Grant.ended_at:type_name -> google.protobuf.Timestamp
-	23,  // 16: lockd.v1.WatchResponse.events:type_name -> lockd.v1.Event
-	72,  // 17: lockd.v1.Event.at:type_name -> google.protobuf.Timestamp
-	72,  // 18: lockd.v1.Event.granted_at:type_name -> google.protobuf.Timestamp
-	71,  // 19: lockd.v1.Event.duration:type_name -> google.protobuf.Duration
-	71,  // 20: lockd.v1.Event.left:type_name -> google.protobuf.Duration
-	10,  // 21: lockd.v1.Event.revocation:type_name -> lockd.v1.Revocation
-	71,  // 22: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
-	0,   // 23: lockd.v1.HoldResponse.state:type_name -> lockd.v1.HoldResponse.State
-	10,  // 24: lockd.v1.HoldResponse.revocation:type_name -> lockd.v1.Revocation
-	30,  // 25: lockd.v1.HoldBatchRequest.tickets:type_name -> lockd.v1.TicketRequest
-	1,   // 26: lockd.v1.TicketRequest.action:type_name -> lockd.v1.TicketRequest.Action
-	32,  // 27: lockd.v1.HoldBatchResponse.tickets:type_name -> lockd.v1.TicketResponse
-	2,   // 28: lockd.v1.TicketResponse.state:type_name -> lockd.v1.TicketResponse.Standing
-	10,  // 29: lockd.v1.TicketResponse.revocation:type_name -> lockd.v1.Revocation
-	34,  // 30: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
-	37,  // 31: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
-	38,  // 32: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest
-	39,  // 33: lockd.v1.Call.close_session:type_name -> lockd.v1.CloseSessionRequest
-	40,  // 34: lockd.v1.Call.acquire:type_name -> lockd.v1.AcquireRequest
-	41,  // 35: lockd.v1.Call.release:type_name -> lockd.v1.ReleaseRequest
-	42,  // 36: lockd.v1.Call.cancel:type_name -> lockd.v1.CancelRequest
-	47,  // 37: lockd.v1.Call.check:type_name -> lockd.v1.CheckRequest
-	49,  // 38: lockd.v1.Call.show:type_name -> lockd.v1.ShowRequest
-	51,  // 39: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
-	53,  // 40: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
-	58,  // 41: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
-	65,  // 42: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
-	67,  // 43: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
-	40,  // 44: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
-	26,  // 45: lockd.v1.Call.hold:type_name -> lockd.v1.HoldRequest
-	27,  // 46: lockd.v1.Call.unhold:type_name -> lockd.v1.UnholdRequest
-	24,  // 47: lockd.v1.Call.init:type_name -> lockd.v1.InitRequest
-	29,  // 48: lockd.v1.Call.hold_batch:type_name -> lockd.v1.HoldBatchRequest
-	7,   // 49: lockd.v1.Call.acquire_strict:type_name -> lockd.v1.AcquireStrictRequest
-	8,   // 50: lockd.v1.Call.revoke:type_name -> lockd.v1.RevokeRequest
-	18,  // 51: lockd.v1.Call.history:type_name -> lockd.v1.HistoryRequest
-	12,  // 52: lockd.v1.Call.who_am_i:type_name -> lockd.v1.WhoAmIRequest
-	11,  // 53: lockd.v1.Call.disable_rules:type_name -> lockd.v1.DisableRulesRequest
-	36,  // 54: lockd.v1.ServerFrame.replies:type_name -> lockd.v1.Reply
-	43,  // 55: lockd.v1.Reply.result:type_name -> lockd.v1.Result
-	48,  // 56: lockd.v1.Reply.check:type_name -> lockd.v1.CheckResponse
-	50,  // 57: lockd.v1.Reply.show:type_name -> lockd.v1.ShowResponse
-	52,  // 58: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
-	54,  // 59: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
-	59,  // 60: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
-	66,  // 61: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
-	68,  // 62: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
-	28,  // 63: lockd.v1.Reply.hold:type_name -> lockd.v1.HoldResponse
-	25,  // 64: lockd.v1.Reply.init:type_name -> lockd.v1.InitResponse
-	31,  // 65: lockd.v1.Reply.hold_batch:type_name -> lockd.v1.HoldBatchResponse
-	9,   // 66: lockd.v1.Reply.revoke:type_name -> lockd.v1.RevokeResponse
-	19,  // 67: lockd.v1.Reply.history:type_name -> lockd.v1.HistoryResponse
-	13,  // 68: lockd.v1.Reply.who_am_i:type_name -> lockd.v1.WhoAmIResponse
-	45,  // 69: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
-	71,  // 70: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
-	71,  // 71: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
-	71,  // 72: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
-	3,   // 73: lockd.v1.Result.status:type_name -> lockd.v1.Result.Status
-	71,  // 74: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
-	44,  // 75: lockd.v1.Result.notices:type_name -> lockd.v1.Notices
-	10,  // 76: lockd.v1.Notices.revocations:type_name -> lockd.v1.Revocation
-	4,   // 77: lockd.v1.Refusal.reason:type_name -> lockd.v1.Refusal.Reason
-	43,  // 78: lockd.v1.Refusal.result:type_name -> lockd.v1.Result
-	5,   // 79: lockd.v1.Refusal.denial:type_name -> lockd.v1.Refusal.Denial
-	45,  // 80: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
-	55,  // 81: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
-	56,  // 82: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
-	71,  // 83: lockd.v1.ShowResponse.time:type_name -> google.protobuf.Duration
-	55,  // 84: lockd.v1.ShowResponse.holders:type_name -> lockd.v1.Lock
-	55,  // 85: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
-	71,  // 86: lockd.v1.ListResponse.time:type_name -> google.protobuf.Duration
-	57,  // 87: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
-	71,  // 88: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
-	71,  // 89: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
-	72,  // 90: lockd.v1.Lock.granted_at:type_name -> google.protobuf.Timestamp
-	71,  // 91: lockd.v1.Lock.at_most:type_name -> google.protobuf.Duration
-	10,  // 92: lockd.v1.Lock.revocation:type_name -> lockd.v1.Revocation
-	71,  // 93: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
-	71,  // 94: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
-	71,  // 95: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
-	71,  // 96: lockd.v1.Session.left:type_name -> google.protobuf.Duration
-	6,   // 97: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
-	62,  // 98: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
-	71,  // 99: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
-	63,  // 100: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
-	64,  // 101: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
-	62,  // 102: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
-	62,  // 103: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
-	61,  // 104: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
-	71,  // 105: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
-	71,  // 106: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
-	60,  // 107: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
-	71,  // 108: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
-	71,  // 109: lockd.v1.StatusResponse.grant_delay:type_name -> google.protobuf.Duration
-	71,  // 110: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
-	71,  // 111: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
-	62,  // 112: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
-	62,  // 113: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
-	62,  // 114: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
-	71,  // 115: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
-	62,  // 116: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
-	62,  // 117: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
-	62,  // 118: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
-	37,  // 119: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
-	38,  // 120: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
-	39,  // 121: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
-	40,  // 122: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
-	41,  // 123: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
-	42,  // 124: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
-	47,  // 125: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
-	49,  // 126: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
-	51,  // 127: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
-	53,  // 128: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
-	58,  // 129: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
-	65,  // 130: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
-	67,  // 131: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
-	69,  // 132: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
-	33,  // 133: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
-	26,  // 134: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
-	27,  // 135: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
-	24,  // 136: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
-	29,  // 137: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
-	7,   // 138: lockd.v1.Operations.AcquireStrict:input_type -> lockd.v1.AcquireStrictRequest
-	8,   // 139: lockd.v1.Operations.Revoke:input_type -> lockd.v1.RevokeRequest
-	18,  // 140: lockd.v1.Operations.History:input_type -> lockd.v1.HistoryRequest
-	21,  // 141: lockd.v1.Operations.Watch:input_type -> lockd.v1.WatchRequest
-	12,  // 142: lockd.v1.Operations.WhoAmI:input_type -> lockd.v1.WhoAmIRequest
-	14,  // 143: lockd.v1.Operations.Overview:input_type -> lockd.v1.OverviewRequest
-	11,  // 144: lockd.v1.Operations.DisableRules:input_type -> lockd.v1.DisableRulesRequest
-	43,  // 145: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
-	43,  // 146: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
-	43,  // 147: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
-	43,  // 148: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
-	43,  // 149: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
-	43,  // 150: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
-	48,  // 151: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
-	50,  // 152: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
-	52,  // 153: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
-	54,  // 154: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
-	59,  // 155: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
-	66,  // 156: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
-	68,  // 157: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
-	70,  // 158: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
-	35,  // 159: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
-	28,  // 160: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
-	28,  // 161: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
-	25,  // 162: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
-	31,  // 163: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
-	43,  // 164: lockd.v1.Operations.AcquireStrict:output_type -> lockd.v1.Result
-	9,   // 165: lockd.v1.Operations.Revoke:output_type -> lockd.v1.RevokeResponse
-	19,  // 166: lockd.v1.Operations.History:output_type -> lockd.v1.HistoryResponse
-	22,  // 167: lockd.v1.Operations.Watch:output_type -> lockd.v1.WatchResponse
-	13,  // 168: lockd.v1.Operations.WhoAmI:output_type -> lockd.v1.WhoAmIResponse
-	15,  // 169: lockd.v1.Operations.Overview:output_type -> lockd.v1.OverviewResponse
-	43,  // 170: lockd.v1.Operations.DisableRules:output_type -> lockd.v1.Result
-	145, // [145:171] is the sub-list for method output_type
-	119, // [119:145] is the sub-list for method input_type
-	119, // [119:119] is the sub-list for extension type_name
-	119, // [119:119] is the sub-list for extension extendee
-	0,   // [0:119] is the sub-list for field type_name
+	71,  // 16: lockd.v1.Grant.waited:type_name -> google.protobuf.Duration
+	23,  // 17: lockd.v1.WatchResponse.events:type_name -> lockd.v1.Event
+	72,  // 18: lockd.v1.Event.at:type_name -> google.protobuf.Timestamp
+	72,  // 19: lockd.v1.Event.granted_at:type_name -> google.protobuf.Timestamp
+	71,  // 20: lockd.v1.Event.duration:type_name -> google.protobuf.Duration
+	71,  // 21: lockd.v1.Event.left:type_name -> google.protobuf.Duration
+	10,  // 22: lockd.v1.Event.revocation:type_name -> lockd.v1.Revocation
+	71,  // 23: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
+	0,   // 24: lockd.v1.HoldResponse.state:type_name -> lockd.v1.HoldResponse.State
+	10,  // 25: lockd.v1.HoldResponse.revocation:type_name -> lockd.v1.Revocation
+	30,  // 26: lockd.v1.HoldBatchRequest.tickets:type_name -> lockd.v1.TicketRequest
+	1,   // 27: lockd.v1.TicketRequest.action:type_name -> lockd.v1.TicketRequest.Action
+	32,  // 28: lockd.v1.HoldBatchResponse.tickets:type_name -> lockd.v1.TicketResponse
+	2,   // 29: lockd.v1.TicketResponse.state:type_name -> lockd.v1.TicketResponse.Standing
+	10,  // 30: lockd.v1.TicketResponse.revocation:type_name -> lockd.v1.Revocation
+	34,  // 31: lockd.v1.ClientFrame.calls:type_name -> lockd.v1.Call
+	37,  // 32: lockd.v1.Call.open_session:type_name -> lockd.v1.OpenSessionRequest
+	38,  // 33: lockd.v1.Call.renew_session:type_name -> lockd.v1.RenewSessionRequest
+	39,  // 34: lockd.v1.Call.close_session:type_name -> lockd.v1.CloseSessionRequest
+	40,  // 35: lockd.v1.Call.acquire:type_name -> lockd.v1.AcquireRequest
+	41,  // 36: lockd.v1.Call.release:type_name -> lockd.v1.ReleaseRequest
+	42,  // 37: lockd.v1.Call.cancel:type_name -> lockd.v1.CancelRequest
+	47,  // 38: lockd.v1.Call.check:type_name -> lockd.v1.CheckRequest
+	49,  // 39: lockd.v1.Call.show:type_name -> lockd.v1.ShowRequest
+	51,  // 40: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
+	53,  // 41: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
+	58,  // 42: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
+	65,  // 43: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
+	67,  // 44: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
+	40,  // 45: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
+	26,  // 46: lockd.v1.Call.hold:type_name -> lockd.v1.HoldRequest
+	27,  // 47: lockd.v1.Call.unhold:type_name -> lockd.v1.UnholdRequest
+	24,  // 48: lockd.v1.Call.init:type_name -> lockd.v1.InitRequest
+	29,  // 49: lockd.v1.Call.hold_batch:type_name -> lockd.v1.HoldBatchRequest
+	7,   // 50: lockd.v1.Call.acquire_strict:type_name -> lockd.v1.AcquireStrictRequest
+	8,   // 51: lockd.v1.Call.revoke:type_name -> lockd.v1.RevokeRequest
+	18,  // 52: lockd.v1.Call.history:type_name -> lockd.v1.HistoryRequest
+	12,  // 53: lockd.v1.Call.who_am_i:type_name -> lockd.v1.WhoAmIRequest
+	11,  // 54: lockd.v1.Call.disable_rules:type_name -> lockd.v1.DisableRulesRequest
+	36,  // 55: lockd.v1.ServerFrame.replies:type_name -> lockd.v1.Reply
+	43,  // 56: lockd.v1.Reply.result:type_name -> lockd.v1.Result
+	48,  // 57: lockd.v1.Reply.check:type_name -> lockd.v1.CheckResponse
+	50,  // 58: lockd.v1.Reply.show:type_name -> lockd.v1.ShowResponse
+	52,  // 59: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
+	54,  // 60: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
+	59,  // 61: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
+	66,  // 62: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
+	68,  // 63: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
+	28,  // 64: lockd.v1.Reply.hold:type_name -> lockd.v1.HoldResponse
+	25,  // 65: lockd.v1.Reply.init:type_name -> lockd.v1.InitResponse
+	31,  // 66: lockd.v1.Reply.hold_batch:type_name -> lockd.v1.HoldBatchResponse
+	9,   // 67: lockd.v1.Reply.revoke:type_name -> lockd.v1.RevokeResponse
+	19,  // 68: lockd.v1.Reply.history:type_name -> lockd.v1.HistoryResponse
+	13,  // 69: lockd.v1.Reply.who_am_i:type_name -> lockd.v1.WhoAmIResponse
+	45,  // 70: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
+	71,  // 71: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
+	71,  // 72: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
+	71,  // 73: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
+	3,   // 74: lockd.v1.Result.status:type_name -> lockd.v1.Result.Status
+	71,  // 75: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
+	44,  // 76: lockd.v1.Result.notices:type_name -> lockd.v1.Notices
+	10,  // 77: lockd.v1.Notices.revocations:type_name -> lockd.v1.Revocation
+	4,   // 78: lockd.v1.Refusal.reason:type_name -> lockd.v1.Refusal.Reason
+	43,  // 79: lockd.v1.Refusal.result:type_name -> lockd.v1.Result
+	5,   // 80: lockd.v1.Refusal.denial:type_name -> lockd.v1.Refusal.Denial
+	45,  // 81: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
+	55,  // 82: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
+	56,  // 83: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
+	71,  // 84: lockd.v1.ShowResponse.time:type_name -> google.protobuf.Duration
+	55,  // 85: lockd.v1.ShowResponse.holders:type_name -> lockd.v1.Lock
+	55,  // 86: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
+	71,  // 87: lockd.v1.ListResponse.time:type_name -> google.protobuf.Duration
+	57,  // 88: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
+	71,  // 89: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
+	71,  // 90: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
+	72,  // 91: lockd.v1.Lock.granted_at:type_name -> google.protobuf.Timestamp
+	71,  // 92: lockd.v1.Lock.at_most:type_name -> google.protobuf.Duration
+	10,  // 93: lockd.v1.Lock.revocation:type_name -> lockd.v1.Revocation
+	71,  // 94: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
+	71,  // 95: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
+	71,  // 96: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
+	71,  // 97: lockd.v1.Session.left:type_name -> google.protobuf.Duration
+	6,   // 98: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
+	62,  // 99: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
+	71,  // 100: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
+	63,  // 101: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
+	64,  // 102: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
+	62,  // 103: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
+	62,  // 104: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
+	61,  // 105: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
+	71,  // 106: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
+	71,  // 107: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
+	60,  // 108: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
+	71,  // 109: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
+	71,  // 110: lockd.v1.StatusResponse.grant_delay:type_name -> google.protobuf.Duration
+	71,  // 111: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
+	71,  // 112: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
+	62,  // 113: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
+	62,  // 114: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
+	62,  // 115: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
+	71,  // 116: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
+	62,  // 117: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
+	62,  // 118: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
+	62,  // 119: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
+	37,  // 120: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
+	38,  // 121: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
+	39,  // 122: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
+	40,  // 123: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
+	41,  // 124: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
+	42,  // 125: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
+	47,  // 126: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
+	49,  // 127: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
+	51,  // 128: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
+	53,  // 129: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
+	58,  // 130: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
+	65,  // 131: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
+	67,  // 132: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
+	69,  // 133: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
+	33,  // 134: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
+	26,  // 135: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
+	27,  // 136: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
+	24,  // 137: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
+	29,  // 138: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
+	7,   // 139: lockd.v1.Operations.AcquireStrict:input_type -> lockd.v1.AcquireStrictRequest
+	8,   // 140: lockd.v1.Operations.Revoke:input_type -> lockd.v1.RevokeRequest
+	18,  // 141: lockd.v1.Operations.History:input_type -> lockd.v1.HistoryRequest
+	21,  // 142: lockd.v1.Operations.Watch:input_type -> lockd.v1.WatchRequest
+	12,  // 143: lockd.v1.Operations.WhoAmI:input_type -> lockd.v1.WhoAmIRequest
+	14,  // 144: lockd.v1.Operations.Overview:input_type -> lockd.v1.OverviewRequest
+	11,  // 145: lockd.v1.Operations.DisableRules:input_type -> lockd.v1.DisableRulesRequest
+	43,  // 146: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
+	43,  // 147: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
+	43,  // 148: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
+	43,  // 149: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
+	43,  // 150: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
+	43,  // 151: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
+	48,  // 152: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
+	50,  // 153: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
+	52,  // 154: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
+	54,  // 155: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
+	59,  // 156: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
+	66,  // 157: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
+	68,  // 158: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
+	70,  // 159: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
+	35,  // 160: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
+	28,  // 161: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
+	28,  // 162: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
+	25,  // 163: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
+	31,  // 164: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
+	43,  // 165: lockd.v1.Operations.AcquireStrict:output_type -> lockd.v1.Result
+	9,   // 166: lockd.v1.Operations.Revoke:output_type -> lockd.v1.RevokeResponse
+	19,  // 167: lockd.v1.Operations.History:output_type -> lockd.v1.HistoryResponse
+	22,  // 168: lockd.v1.Operations.Watch:output_type -> lockd.v1.WatchResponse
+	13,  // 169: lockd.v1.Operations.WhoAmI:output_type -> lockd.v1.WhoAmIResponse
+	15,  // 170: lockd.v1.Operations.Overview:output_type -> lockd.v1.OverviewResponse
+	43,  // 171: lockd.v1.Operations.DisableRules:output_type -> lockd.v1.Result
+	146, // [146:172] is the sub-list for method output_type
+	120, // [120:146] is the sub-list for method input_type
+	120, // [120:120] is the sub-list for extension type_name
+	120, // [120:120] is the sub-list for extension extendee
+	0,   // [0:120] is the sub-list for field type_name
 }
 
 func init() { file_lockd_v1_lockd_proto_init() }

@@ -129,8 +129,8 @@ func addWaiter(copied *lockmodel.Copy, _ *server.Watched) {
 func listsHistory(alter func(*server.HistoryListed)) func() {
 	return func() {
 		answer := server.HistoryListed{Revision: 8, Grants: []server.Grant{
-			{Token: 2, Session: 3},
-			{Token: 1, Session: 2, Cause: lockfsm.CauseReleased, EndedRevision: 8},
+			{Token: 2, Session: 3, WaitKnown: true},
+			{Token: 1, Session: 2, Cause: lockfsm.CauseReleased, EndedRevision: 8, WaitKnown: true},
 		}}
 		alter(&answer)
 		j := judgeAfterHandover()

@@ -29,6 +29,7 @@ func (j *Judge) notePastGrants(events []lockfsm.Event) {
 		case lockfsm.EventGranted:
 			granted := server.Grant{
 				Token: e.Token, Session: e.Session, Owner: e.Owner, GrantedAt: e.At, Shape: e.Shape, Seat: e.Seat, Identity: e.Identity,
+				Waited: e.Duration, WaitKnown: true,
 			}
 			j.pastGrants[e.Name] = append(past, pastGrant{Grant: granted, place: e.Place, grantedBy: e.Revision})
 		case lockfsm.EventRevoked:
@@ -69,17 +70,20 @@ func (j *Judge) wrongHistory(m *process, query server.History, committed uint64,
 		return "the member had no reason to forget anything"
 	}
 	j.hit(probe.HistoryCompared)
-	return j.wrongGrants(j.pastGrants[query.Name], answer)
+	return j.wrongGrants(j.pastGrants[query.Name], answer, uint64(m.restoredAt))
 }
 
 // wrongGrants demands the newest grants without a gap, and at least those that have ended after the horizon.
-func (j *Judge) wrongGrants(past []pastGrant, answer server.HistoryListed) string {
+func (j *Judge) wrongGrants(past []pastGrant, answer server.HistoryListed, restoredAt uint64) string {
 	listed := answer.Grants
 	for _, g := range inOrderOfHistory(past, answer.Revision) {
 		should := j.grantAt(g, answer.Revision)
 		if len(listed) == 0 && should.Cause != 0 && should.EndedRevision <= answer.Horizon.Revision {
 			j.hit(probe.HistoryIncomplete)
 			return ""
+		}
+		if len(listed) > 0 && !listed[0].WaitKnown && g.grantedBy <= restoredAt { // snapshots need not have waits
+			should.Waited, should.WaitKnown = 0, false
 		}
 		if len(listed) == 0 || !lockmodel.Same(listed[0], should) {
 			return fmt.Sprintf("grant %d should be %s", len(answer.Grants)-len(listed)+1, j.describe(should))

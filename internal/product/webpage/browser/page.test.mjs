@@ -42,7 +42,7 @@ test("a lock is taken, queued for and handed over without a reload", async (t) =
   await see(page, "#queue", /1bob.*2carol/);
   await cluster.release(first);
   await see(page, ".row", /bob.*1 waiting/);
-  await see(page, "#history", /bobheld.*alicereleased/);
+  await see(page, "#history", /bobheld.*waited \d.*alicereleased(?!.*waited)/);
   await cluster.release(third);
   await see(page, "#queue", "Nobody waits.");
   await cluster.release(second);

@@ -9,7 +9,8 @@ import * as secret from "./secret.js";
  *   session?: string, owner?: string, value?: string, kept?: boolean, at?: string, grantedAt?: string,
  *   duration?: string, left?: string, revocation?: Revocation, identity?: string }} LockEvent
  * @typedef {Shape & { token: string, session: string, owner: string, grantedAt: string | null,
- *   duration: string | null, revocation?: Revocation, cause: string, identity?: string }} Grant
+ *   duration: string | null, waited?: string | null, revocation?: Revocation, cause: string,
+ *   identity?: string }} Grant
  * @typedef {{ grants: Grant[], completeAfterRevision: string, completeAfter: string | null }} History
  * @typedef {{ name: string, token: string, session: string, owner: string, left: string | null, waiters: number,
  *   kept: boolean, place: string, atMost: string | null }} ShownLock

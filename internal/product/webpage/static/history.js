@@ -16,6 +16,7 @@ const MAX_PRESENT = 32;
  */
 function line(grant, longest) {
   const duration = words.milliseconds(grant.duration);
+  const waited = words.milliseconds(grant.waited);
   const when = grant.grantedAt ? `${words.timeOfDay(Date.parse(grant.grantedAt))} · ` : "";
   const bar = element("i", grant.revocation ? "danger" : words.toneOf(grant.cause));
   bar.style.width = `${Math.round((100 * duration) / longest)}%`;
@@ -26,6 +27,7 @@ function line(grant, longest) {
     element("p", "", words.owner(grant), words.badge(grant.cause || (grant.revocation ? "revoked" : "held"))),
     element("p", "", ...words.identity(grant)),
     element("p", "", element("span", "faint", when + words.grant(grant)), ...(grant.cause ? measure : [])),
+    ...(waited > 0 ? [element("p", "faint", `waited ${words.span(waited)}`)] : []),
     ...(grant.revocation ? [element("div", "why", ...words.revocation(grant.revocation))] : []),
   );
 }
