@@ -14,7 +14,7 @@ import (
 
 func TestTheHelpGroupsCommandsForUsersAndForOperators(t *testing.T) {
 	require.Equal(t, map[string][]string{
-		"Commands for users":     {"acquire", "check", "dev", "history", "list", "lock", "release", "renew", "sessions", "show", "ui", "watch"},
+		"Commands for users":     {"acquire", "check", "dev", "history", "list", "lock", "release", "renew", "sessions", "show", "top", "ui", "watch"},
 		"Commands for operators": {"access", "init", "member", "recover", "revoke", "serve", "snapshot", "status", "transfer-leader"},
 
 		"Commands for installation": {"cert", "setup"},

@@ -67,7 +67,7 @@ file that --config names. A flag overrides a variable, and a variable overrides 
 	root.PersistentFlags().String(configSetting, "", "read settings from this YAML `file`")
 	commandline.AddGroup(root, "Commands for users", newDev(), newLock(environment),
 		newAcquire(), newRelease(), newRenew(), newCheck(), newShow(), newList(), newHistory(), newWatch(), newSessions(),
-		newUI())
+		newTop(), newUI())
 	commandline.AddGroup(root, "Commands for operators",
 		newRevoke(), newServe(), newInit(), newStatus(), newTransferLeader(), newMember(), newSnapshot(), newRecover(),
 		newAccess())

@@ -90,6 +90,7 @@ func settingNames(root *cobra.Command) []string {
 // lockd, and the last three describe one team. Released commands would refuse a file with the key urls.
 var commandLineOnly = []string{
 	"help", commandline.VersionFlag, "token", "now", "reason", "from", "seats", "shared", "seat", "place", "all",
+	"for", "depth", "limit", // of top
 	"urls", "print", "port", "secret", "prefix", "quota",
 }
 

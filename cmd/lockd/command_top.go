@@ -1,0 +1,103 @@
+package main
+
+import (
+	"context"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"lockd/internal/product/commandline"
+)
+
+// topRefresh is the time between two tables on a terminal.
+const topRefresh = time.Second
+
+type topCommand struct {
+	printer      *printer
+	servers      *serverFlags
+	period       *durationFlag
+	depth, limit *int
+}
+
+func newTop() *cobra.Command {
+	command := &cobra.Command{
+		Use: "top [PREFIX]", Short: "Show the locks that cost their callers the most time", Args: takes("[PREFIX]"),
+		Example: `lockd top app/
+lockd top --depth 2 --for 1m --output json`,
+		Long: `Show the locks whose names begin with PREFIX, ordered by the time that callers have waited for them, and then by the
+time held. The figures add up from the start of the command. Waits and holds count in full, also those that began earlier
+or are still running.
+
+On a terminal the table is redrawn every second, until the command is interrupted. With --for, with --output json or
+without a terminal, it is printed once. --timeout applies only until the present state has been read.`,
+	}
+	flags := command.Flags()
+	top := topCommand{
+		printer: newPrinter(command), servers: newServerFlags(command),
+		period: addDurationFlag(flags, "for", 5*time.Second, "watch for this long and print once; 0 prints the present state"),
+		depth:  flags.Int("depth", 0, "group the names by this `number` of leading parts, each of which ends with / or :"),
+		limit:  flags.Int("limit", 20, "the maximum `number` of locks or groups to show"),
+	}
+	command.RunE = func(_ *cobra.Command, arguments []string) error {
+		err := top.run(strings.Join(arguments, ""))
+		if code := exitCode(err); code > exitSignal {
+			return quietExit(code) // the usual way to end the live table
+		}
+		return err
+	}
+	return command
+}
+
+func (c topCommand) run(prefix string) error {
+	switch {
+	case *c.depth < 0:
+		return usageError("--depth must not be negative")
+	case *c.limit < 1:
+		return usageError("--limit must be at least 1")
+	}
+	reached, err := c.servers.dial()
+	if err != nil {
+		return err
+	}
+	defer reached.Close()
+	ctx, stop := untilInterrupted(commandline.EndingSignals)
+	defer stop()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+
+	meter := newCostMeter(*c.depth)
+	giveUp := func() { cancel(context.DeadlineExceeded) }
+	if err := meter.start(reached.Watch(ctx, prefix), time.Duration(*c.servers.timeout), giveUp); err != nil {
+		return err
+	}
+	if screen := c.liveScreen(); screen != nil {
+		return c.showLive(meter, screen)
+	}
+	if err := meter.wait(time.Duration(*c.period)); err != nil {
+		return err
+	}
+	report := meter.report(*c.limit)
+	return c.printer.print(report, report.text)
+}
+
+// liveScreen returns the terminal to draw on, or nil if the table is printed once.
+func (c topCommand) liveScreen() *os.File {
+	out := c.printer.command.OutOrStdout()
+	if c.printer.command.Flags().Changed("for") || c.printer.format.String() == "json" || !isTerminal(out) {
+		return nil
+	}
+	return out.(*os.File)
+}
+
+func (c topCommand) showLive(meter *costMeter, screen *os.File) error {
+	for {
+		if err := meter.report(*c.limit).draw(screen); err != nil {
+			return err
+		}
+		if err := meter.wait(topRefresh); err != nil {
+			return err
+		}
+	}
+}

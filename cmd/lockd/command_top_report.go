@@ -1,0 +1,73 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"golang.org/x/term"
+
+	"lockd/internal/product/lockcost"
+)
+
+type topReport struct {
+	Duration length    `json:"duration"`
+	Names    int       `json:"names"` // of locks or groups, including those beyond --limit
+	Locks    []costRow `json:"locks"`
+	Missed   bool      `json:"missed"`
+	Dropped  bool      `json:"dropped"`
+	Stale    bool      `json:"stale"`
+}
+
+type costRow struct {
+	Name    string `json:"name"`
+	Waited  length `json:"waited"`
+	Held    length `json:"held"`
+	Grants  number `json:"grants"`
+	Queue   int    `json:"queue"`
+	GivenUp number `json:"givenUp"`
+}
+
+func costRows(costs []lockcost.Cost) []costRow {
+	rows := make([]costRow, len(costs))
+	for i, c := range costs {
+		rows[i] = costRow{c.Name, length(c.Waited), length(c.Held), number(c.Grants), c.Queue, number(c.GivenUp)}
+	}
+	return rows
+}
+
+// text has the warnings first and the names last, because a terminal cuts off the bottom and the right.
+func (r topReport) text(table io.Writer) {
+	row(table, fmt.Sprintf("Watched for %v. Names: %d.", r.Duration, r.Names))
+	if r.Missed {
+		row(table, "Events were missed, so figures may be too low.")
+	}
+	if r.Dropped {
+		row(table, "Too many locks: the cheapest were dropped, so figures may be too low.")
+	}
+	if r.Stale {
+		row(table, "Waiting for a server, so figures may be out of date.")
+	}
+	row(table)
+	row(table, "WAITED", "HELD", "GRANTS", "QUEUE", "GIVEN-UP", "NAME")
+	for _, c := range r.Locks {
+		row(table, c.Waited, c.Held, c.Grants, c.Queue, c.GivenUp, c.Name)
+	}
+}
+
+// draw replaces the content of a terminal. It leaves no mode set, so nothing needs restoring when the command exits.
+func (r topReport) draw(screen *os.File) error {
+	const erase, wrapOff, wrapOn = "\x1b[H\x1b[J", "\x1b[?7l", "\x1b[?7h"
+	var text strings.Builder
+	table := newTable(&text)
+	r.text(table)
+	_ = table.Flush() // a Builder can't fail
+	lines := slices.Collect(strings.Lines(text.String()))
+	if _, height, err := term.GetSize(int(screen.Fd())); err == nil && height > 1 {
+		lines = lines[:min(len(lines), height-1)] // the cursor takes the last line
+	}
+	_, err := screen.WriteString(erase + wrapOff + strings.Join(lines, "") + wrapOn)
+	return err
+}
