@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import functools
 import itertools
+import logging
 import os
 import sqlite3
 import tempfile
@@ -44,7 +45,7 @@ class AnyDatabase:
         self.query = functools.partial(execute, admin)
         for table in ("fence", "child", "document"):
             self.query(f"DROP TABLE IF EXISTS {table}")
-        self.query("CREATE TABLE fence (name VARCHAR(255) PRIMARY KEY, token BIGINT NOT NULL)")
+        self.query("CREATE TABLE fence (name VARCHAR(9) PRIMARY KEY, token BIGINT NOT NULL)")
         self.query("CREATE TABLE document (id VARCHAR(9) PRIMARY KEY, body TEXT, fence BIGINT NOT NULL DEFAULT 0)")
         self.query("INSERT INTO document (id, body) VALUES ('a', 'old')")
 
@@ -235,6 +236,7 @@ class Django:
         super().setUp()
         if not settings.configured:
             settings.configure()
+            library("django").setup()
         self.settings = {"ENGINE": f"django.db.backends.{self.vendor}", "NAME": self.database, "USER": self.user}
         self.settings.update(HOST=self.host, PORT=self.port)
         self.connections = self.db.ConnectionHandler({"default": self.settings})
@@ -374,6 +376,8 @@ class DjangoOnPostgreSQL(Django, PostgreSQL, unittest.TestCase):
 class DjangoWithPool(DjangoOnPostgreSQL):
     def setUp(self):
         library("psycopg_pool")
+        library("django.db.backends.postgresql.psycopg_any")  # older versions know only psycopg2
+        logging.getLogger("psycopg.pool").setLevel(logging.ERROR)  # it warns of each closed connection
         super().setUp()
         self.settings["OPTIONS"] = {"pool": True}
         self.addCleanup(self.connections["default"].close_pool)
