@@ -47,10 +47,14 @@ class Marks:
 
     def create(self, resource: object) -> None:
         """Inserts a row into the table `fence`, unless it exists."""
-        self.check_engine()  # the Go guard takes a mark that exists as proof of that
         driver = self._driver
         insert = f"INSERT INTO fence (name, token) VALUES ({driver.placeholder}, 0) {driver.unless_it_exists}"
         driver.execute(insert, resource)
+        try:
+            self.check_engine()
+        except RuntimeError:  # such an engine can't roll back, and the Go guard takes a row as proof of a good one
+            driver.execute(f"DELETE FROM fence WHERE name = {driver.placeholder} AND token = 0", resource)
+            raise
 
     def raise_to(self, resource: object, token: int) -> None:
         """Locks the mark's row until the transaction ends."""
@@ -73,6 +77,7 @@ class Marks:
             raise Stale(resource, token, mark)
 
     def check_engine(self) -> None:
+        """Must come after the mark's row is locked, because in MySQL its query begins the snapshot."""
         if self._engine_checked:
             return
         table = self._names.table

@@ -36,10 +36,10 @@ def raise_mark(connection: Any, resource: object, token: int, *, marks: Column |
 
 def _raise(marks: Marks, resource: object, token: int) -> None:
     marks.check(resource, token)
-    marks.check_engine()
     if marks.own_table:
         marks.create(resource)  # first: in MySQL, two that find no row and then insert it are a deadlock
     marks.raise_to(resource, token)
+    marks.check_engine()
 
 
 class _Transaction(NamedTuple):

@@ -19,7 +19,7 @@ def connect() -> Any:
 
 
 def lengthen(cursor: Any) -> None:
-    cursor.execute("SELECT body FROM document FOR UPDATE")
+    cursor.execute("SELECT body FROM document")
     cursor.execute("UPDATE document SET body = %s", [cursor.fetchone()[0] + "p"])
 
 
