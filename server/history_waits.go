@@ -10,7 +10,7 @@ import (
 // have it, so it is unknown for the grants in the snapshot that the machine was restored from.
 type holderWaits struct {
 	restoredAt lockfsm.Place // the last entry of that snapshot
-	// byPlace leaves out the requests after restoredAt that were granted at once, so an uncontended lock costs nothing.
+	// byPlace leaves out the requests after restoredAt that were granted at once, so an uncontended lock adds no entry.
 	byPlace map[lockfsm.Place]time.Duration
 }
 

@@ -132,7 +132,7 @@ func (p teamPlan) write(command *cobra.Command) error {
 		return fmt.Errorf("%w; %s was written, and some rules files may lack the team", err, p.path(p.Name))
 	}
 	if inferred {
-		sayAssumed(command, p.path(p.Name, configName), connection.URLs)
+		sayInferred(command, p.path(p.Name, configName), connection.URLs)
 	}
 	if p.rulesFile != "" {
 		say(command, fmt.Sprintf("only %s has the team; other copies of the rules are out of date, so give --access-rules next time too", p.rulesFile))
@@ -173,7 +173,7 @@ func (p teamPlan) editedRules() (pki.Files, error) {
 	return files, nil
 }
 
-// connection has the addresses of the administrator. The URLs are inferred if that companion is missing or outdated.
+// connection has the addresses of the administrator.
 func (p teamPlan) connection(command *cobra.Command) (team companion.Settings, inferred bool, err error) {
 	path := p.path(administrator, configName)
 	admin, err := connectionIn(command, path)
@@ -181,12 +181,8 @@ func (p teamPlan) connection(command *cobra.Command) (team companion.Settings, i
 		return team, false, err
 	}
 	team = standardConnection(admin.Endpoints)
-	written, err := companion.Read(companion.PathOf(path))
-	if err != nil || !slices.Equal(written.Endpoints, admin.Endpoints) {
-		return team, true, nil
-	}
-	team.URLs = written.URLs
-	return team, false, nil
+	team.URLs, inferred = urlsBeside(path, team)
+	return team, inferred, nil
 }
 
 // clientFiles trusts the same CAs as the administrator, so a team with a secret needs no key of a CA.

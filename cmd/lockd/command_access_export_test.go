@@ -31,9 +31,10 @@ func TestSetupAndAccessAddWriteWhatExportWould(t *testing.T) {
 		"urls": ["https://a:8402", "https://[fd00::2]:8402"],
 		"tls": true, "tls-ca": "member-ca.pem", "credential-file": "secret.key"}`, files["video/lockd.json"])
 	for _, name := range []string{"admin", "app", "video"} {
-		printed := succeed(t, "access export --print --urls a:8402,[fd00::2]:8402 --config "+name+"/lockd.yaml")
-		require.Equal(t, files[name+"/lockd.json"], printed)
+		require.NoError(t, os.Remove(name+"/lockd.json"))
+		require.Contains(t, lockd(nil, "access", "export", "--config", name+"/lockd.yaml").errors, "are inferred")
 	}
+	require.Equal(t, files, filesBelow(t, "."))
 }
 
 func TestATeamGetsTheURLsOfTheAdministratorOrANote(t *testing.T) {
@@ -60,15 +61,28 @@ func TestAnEditIsReportedUntilItIsExported(t *testing.T) {
 	require.Empty(t, lockd(environment, "list").errors, "the command line needs no companion")
 	require.Zero(t, lockd(environment, "access", "export").code)
 	require.NoError(t, os.WriteFile(config, []byte("endpoints: "+strings.Join(sharedCluster(t), ",")), 0o600))
-	require.Contains(t, lockd(environment, "list").errors, "lockd.json, which differs")
+	require.Contains(t, lockd(environment, "list").errors, "lockd.json, which has other endpoints")
 
-	require.Regexp(t, `^lockd: the HTTP addresses \[\S+ \S+\] are inferred`, lockd(environment, "access", "export").errors)
+	require.Regexp(t, `^lockd: the HTTP addresses \[.+\] are inferred`, lockd(environment, "access", "export").errors)
 	require.Empty(t, lockd(environment, "list").errors)
-	var urls []string
-	for _, node := range shared.nodes {
-		urls = append(urls, "http://"+node.HTTPAddress())
+
+	byHand := companion.Settings{URLs: []string{"http://balancer"}, CredentialFile: "secret.key"}
+	require.NoError(t, os.WriteFile(companion.PathOf(config), byHand.Encode(), 0o600))
+	require.Empty(t, lockd(environment, "list").errors, "a companion needs no endpoints")
+}
+
+func TestExportKeepsURLsUntilTheyAreOutdated(t *testing.T) {
+	t.Parallel()
+	config := configuration(t, "")
+	export := func(content string, flags ...string) []string {
+		require.NoError(t, os.WriteFile(config, []byte(content), 0o600))
+		require.Zero(t, lockd(nil, append([]string{"access", "export", "--config", config}, flags...)...).code)
+		return companionOf(t, config).URLs
 	}
-	require.ElementsMatch(t, urls, companionOf(t, config).URLs)
+	balancer := export("endpoints: a:1,b:1", "--urls", "balancer:80")
+	require.Equal(t, balancer, export("endpoints: b:1,a:1\ncredential-file: new.key"))
+	require.Equal(t, []string{"http://c:3"}, export("endpoints: c:1"))
+	require.Equal(t, []string{"https://c:3"}, export("endpoints: c:1\ntls: yes"))
 }
 
 func TestExportWritesTheFileAndNotTheVariables(t *testing.T) {
@@ -86,7 +100,8 @@ func TestExportWritesTheFileAndNotTheVariables(t *testing.T) {
 func TestAnExportThatFailsChangesNothing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	files := map[string]string{
-		"empty.yaml": "", "app.yaml": "endpoints: " + freeAddresses(t, 1)[0], "app.json": `{"name": "another program"}`,
+		"empty.yaml": "", "app.yaml": "endpoints: a:1", "app.json": `{"name": "another program"}`,
+		"typo.yaml": "endpoints: a:1\ntls: ture",
 	}
 	for name, content := range files {
 		require.NoError(t, os.WriteFile(name, []byte(content), 0o600))
@@ -97,7 +112,7 @@ func TestAnExportThatFailsChangesNothing(t *testing.T) {
 		"--config app.yaml --urls ftp://a": "--urls",
 		"--config app.yaml --urls a:port":  "--urls",
 		"--config app.yaml --urls a:1":     "remove the file",
-		"--config app.yaml --timeout 0.1":  "without --urls",
+		"--config typo.yaml":               "line 2, tls",
 	} {
 		got := lockd(nil, strings.Fields("access export "+arguments)...)
 		require.NotZero(t, got.code, arguments)

@@ -99,7 +99,7 @@ func standardConnection(endpoints []string) companion.Settings {
 	connection := companion.Settings{
 		Endpoints: endpoints, TLS: true, CA: "member-ca.pem", Certificate: "client.pem", Key: "client.key",
 	}
-	connection.URLs = urlsAt(connection, httpPortOffset)
+	connection.URLs = inferURLs(connection)
 	return connection
 }
 

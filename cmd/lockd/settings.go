@@ -51,21 +51,13 @@ func applySettings(command *cobra.Command, environment []string) error {
 		}
 	}
 	if command.Flags().Lookup("credential-file") != nil { // the command is a client
-		warnings = append(warnings, s.replacedIdentity(command.Flags())...)
-		if command.Name() != exportCommand {
-			warnings = append(warnings, s.outdatedCompanion()...)
-		}
+		warnings = slices.Concat(warnings, s.replacedIdentity(command.Flags()), s.outdatedCompanion())
 	}
-	var errs []error
-	command.Flags().VisitAll(func(flag *pflag.Flag) {
-		if !flag.Changed {
-			errs = append(errs, s.set(command.Flags(), flag))
-		}
-	})
+	err = s.setAll(command.Flags())
 	if quiet, err := command.Flags().GetBool(quietSetting); (err != nil || !quiet) && len(warnings) > 0 {
 		say(command, strings.Join(warnings, "; "))
 	}
-	return errors.Join(errs...)
+	return err
 }
 
 // settingNames returns the sorted names of the settings of all commands.
@@ -84,18 +76,28 @@ func settingNames(root *cobra.Command) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// commandLineOnly are the flags that are no settings. Those of revoke and watch are about one call: a command under
-// lockd lock has the token of another lock in LOCKD_TOKEN, and no variable may make a revocation unsafe. Nor may one
-// let others into a lock that its command line takes as exclusive. Kubernetes sets LOCKD_PORT for a service named
+// commandLineOnly are the flags that are no settings. Those of revoke, watch and top are about one call: a command
+// under lockd lock has the token of another lock in LOCKD_TOKEN, and no variable may make a revocation unsafe. Nor may
+// one let others into a lock that its command line takes as exclusive. Kubernetes sets LOCKD_PORT for a service named
 // lockd, and the last three describe one team. Released commands would refuse a file with the key urls.
 var commandLineOnly = []string{
 	"help", commandline.VersionFlag, "token", "now", "reason", "from", "seats", "shared", "seat", "place", "all",
-	"for", "depth", "limit", // of top
-	"urls", "print", "port", "secret", "prefix", "quota",
+	"for", "depth", "limit", "urls", "port", "secret", "prefix", "quota",
 }
 
 // isSetting reports whether a flag can also be given by a variable.
 func isSetting(flag string) bool { return !slices.Contains(commandLineOnly, flag) }
+
+// setAll sets the flags that were not given.
+func (s *source) setAll(flags *pflag.FlagSet) error {
+	var errs []error
+	flags.VisitAll(func(flag *pflag.Flag) {
+		if !flag.Changed {
+			errs = append(errs, s.set(flags, flag))
+		}
+	})
+	return errors.Join(errs...)
+}
 
 // set gives a flag the value of its variable or, without one, of its key.
 func (s *source) set(flags *pflag.FlagSet, flag *pflag.Flag) error {

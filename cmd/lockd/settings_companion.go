@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
-	"reflect"
 	"strconv"
 	"strings"
 
@@ -16,17 +15,16 @@ import (
 
 // connectionIn returns the connection settings of a configuration file as its companion has them, without the URLs.
 // Flags and variables don't count, or an operator's identity could end up in a team's directory.
-func connectionIn(command *cobra.Command, path string) (companion.Settings, error) {
-	keys, err := readFile(path, settingNames(command.Root()))
-	if err != nil {
-		return companion.Settings{}, err
+func connectionIn(command *cobra.Command, config string) (found companion.Settings, err error) {
+	s := source{file: config}
+	if s.keys, err = readFile(config, settingNames(command.Root())); err != nil {
+		return found, err
 	}
-	return (&source{file: path, keys: keys}).connection()
-}
-
-func (s *source) connection() (found companion.Settings, err error) {
+	if err := s.setAll(newServerFlags(&cobra.Command{}).command.Flags()); err != nil { // refuse what a command would
+		return found, err
+	}
 	if found.Endpoints = addresslist.Split(s.text("endpoints")); len(found.Endpoints) == 0 {
-		return found, usageError("%s has no list of endpoints", s.file)
+		return found, usageError("%s has no list of endpoints", config)
 	}
 	for key, path := range found.Paths() {
 		var beside bool
@@ -41,27 +39,36 @@ func (s *source) connection() (found companion.Settings, err error) {
 	return found, nil
 }
 
-// outdatedCompanion returns a warning if the file was edited after its companion was written. The libraries can't
-// notice that themselves.
+// outdatedCompanion returns a warning if the libraries may take their locks from another cluster than the command. They
+// can't notice that themselves.
 func (s *source) outdatedCompanion() []string {
-	current, err := s.connection()
-	if err != nil {
+	endpoints, path := addresslist.Split(s.text("endpoints")), companion.PathOf(s.file)
+	if len(endpoints) == 0 {
 		return nil
 	}
-	path := companion.PathOf(s.file)
 	written, err := companion.Read(path)
-	if written.URLs = nil; err != nil || reflect.DeepEqual(written, current) {
+	if err != nil || written.Fits(endpoints) {
 		return nil
 	}
-	return []string{fmt.Sprintf("the client libraries read %s, which differs from the configuration; "+
+	return []string{fmt.Sprintf("the client libraries read %s, which has other endpoints; "+
 		"run lockd access export --config %s", path, shellWord(s.file))}
 }
 
-// urlsAt returns a URL for each endpoint, at the same host and the given distance from its port.
-func urlsAt(connection companion.Settings, distance int) (urls []string) {
+// urlsBeside returns the URLs in the companion of config, or infers them if that is missing or outdated.
+func urlsBeside(config string, connection companion.Settings) (urls []string, inferred bool) {
+	written, err := companion.Read(companion.PathOf(config))
+	if err == nil && len(written.URLs) > 0 && written.TLS == connection.TLS && written.Fits(connection.Endpoints) {
+		return written.URLs, false
+	}
+	return inferURLs(connection), true
+}
+
+// inferURLs returns a URL for each endpoint, as for members with the ports of lockd setup.
+func inferURLs(connection companion.Settings) (urls []string) {
 	for _, endpoint := range connection.Endpoints {
-		if host, port := splitPort(endpoint); port != 0 {
-			urls = append(urls, urlOf(connection, net.JoinHostPort(host, strconv.Itoa(port+distance))))
+		host, digits, _ := net.SplitHostPort(endpoint) // no digits after an error
+		if port, err := strconv.Atoi(digits); err == nil {
+			urls = append(urls, urlOf(connection, net.JoinHostPort(host, strconv.Itoa(port+httpPortOffset))))
 		}
 	}
 	return urls
@@ -77,14 +84,7 @@ func urlOf(connection companion.Settings, address string) string {
 	return "http://" + address
 }
 
-// splitPort returns the port 0 for an address without a port number.
-func splitPort(address string) (host string, port int) {
-	host, digits, _ := net.SplitHostPort(address)
-	port, _ = strconv.Atoi(digits)
-	return host, port
-}
-
-func sayAssumed(command *cobra.Command, config string, urls []string) {
+func sayInferred(command *cobra.Command, config string, urls []string) {
 	say(command, fmt.Sprintf("the HTTP addresses %v are inferred from the endpoints; if they are wrong, "+
 		"run lockd access export --config %s --urls URL,...", urls, shellWord(config)))
 }

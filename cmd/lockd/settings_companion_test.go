@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/client"
-	"lockd/internal/product/companion"
 )
 
 // These programs take the lock that their argument names. They run in the directory clients.
@@ -44,12 +44,6 @@ func TestOneVariableConnectsEveryClient(t *testing.T) {
 				require.Contains(t, lockd(os.Environ(), "history", name).out, identity)
 			})
 		}
-		t.Run(team+" can export the same file", func(t *testing.T) {
-			before := filesBelow(t, moved)
-			require.NoError(t, os.Remove(companion.PathOf(config)))
-			require.Empty(t, lockd(os.Environ(), "access", "export").errors)
-			require.Equal(t, before, filesBelow(t, moved))
-		})
 	}
 }
 
@@ -57,9 +51,9 @@ func TestOneVariableConnectsEveryClient(t *testing.T) {
 func freeBasePort(t *testing.T) int {
 	for {
 		free := freeAddresses(t, httpPortOffset+1)
-		_, first := splitPort(free[0])
-		if _, last := splitPort(free[httpPortOffset]); last == first+httpPortOffset {
-			return first
+		first, last := netip.MustParseAddrPort(free[0]).Port(), netip.MustParseAddrPort(free[httpPortOffset]).Port()
+		if last == first+httpPortOffset {
+			return int(first)
 		}
 	}
 }

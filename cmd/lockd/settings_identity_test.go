@@ -26,8 +26,8 @@ func TestAVariableThatReplacesTheIdentityOfConfigIsReported(t *testing.T) {
 		{certificate, "--config " + configuration(t, "endpoints: a:1"), false},
 		{certificate + " LOCKD_CONFIG=admin/lockd.yaml", "", false},
 	} {
-		got := lockd(strings.Fields(c.variables), strings.Fields("access export --print --urls a:1 "+c.flags)...)
-		require.Zero(t, got.code, got.errors)
+		got := lockd(strings.Fields(c.variables), strings.Fields("top --limit 0 "+c.flags)...)
+		require.Contains(t, got.errors, "--limit must be", "the command ends before it connects")
 		require.Equal(t, c.warns, strings.Contains(got.errors, "replaces the identity"), "%v: %s", c, got.errors)
 	}
 }

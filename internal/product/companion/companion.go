@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"lockd/internal/product/safefile"
@@ -40,6 +41,12 @@ func (s *Settings) Paths() map[string]*string {
 	return map[string]*string{
 		"tls-ca": &s.CA, "tls-cert": &s.Certificate, "tls-key": &s.Key, "credential-file": &s.CredentialFile,
 	}
+}
+
+// Fits reports whether the settings have these endpoints in any order, or none, as a file for HTTP clients may.
+func (s Settings) Fits(endpoints []string) bool {
+	return len(s.Endpoints) == 0 ||
+		slices.Equal(slices.Sorted(slices.Values(s.Endpoints)), slices.Sorted(slices.Values(endpoints)))
 }
 
 // Encode returns the content of the file.

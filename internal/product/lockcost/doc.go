@@ -1,4 +1,4 @@
-// Package lockcost adds up the time that callers wait for locks and hold them, for lockd top. A Ledger is a pure value:
+// Package lockcost adds up the time that callers wait for locks and hold them, for lockd top. A Ledger reads no clock:
 // its driver reports the events of a watch, and the time of its own monotonic clock.
 //
 // A wait or hold that has ended counts with the duration that the servers report. One that is running makes no events,

@@ -81,15 +81,13 @@ func (l *Ledger) Dropped() bool { return l.dropped }
 // Costs returns the costs up to now, in descending order of the time waited, and then of the time held.
 func (l *Ledger) Costs(now time.Duration) []Cost {
 	byName := make(map[string]Cost, len(l.totals))
-	for _, t := range values(l.totals) {
+	for _, t := range l.totals {
 		byName[t.Name] = t.Cost
 	}
-	for _, s := range values(l.running) {
+	for _, s := range l.running {
 		byName[s.name] = byName[s.name].plus(s.costAt(now))
 	}
-	costs := values(byName)
-	slices.SortFunc(costs, costliestFirst)
-	return costs
+	return slices.SortedFunc(maps.Values(byName), costliestFirst)
 }
 
 func (l *Ledger) track(s span) {
@@ -99,11 +97,10 @@ func (l *Ledger) track(s span) {
 }
 
 func (l *Ledger) dropRunning() {
-	spans := values(l.running)
-	slices.SortFunc(spans, func(a, b span) int {
+	spans := slices.SortedFunc(maps.Values(l.running), func(a, b span) int {
 		switch {
 		case a.waiting == b.waiting:
-			return cmp.Compare(a.since, b.since)
+			return cmp.Or(cmp.Compare(a.since, b.since), cmp.Compare(a.place, b.place))
 		case a.waiting:
 			return -1
 		}
@@ -127,8 +124,7 @@ func (l *Ledger) charge(cost Cost) {
 }
 
 func (l *Ledger) dropTotals() {
-	totals := values(l.totals)
-	slices.SortFunc(totals, func(a, b total) int {
+	totals := slices.SortedFunc(maps.Values(l.totals), func(a, b total) int {
 		return cmp.Or(cmp.Compare(b.rank(), a.rank()), costliestFirst(a.Cost, b.Cost))
 	})
 	cheapest := totals[l.capacity/2:]
@@ -136,13 +132,4 @@ func (l *Ledger) dropTotals() {
 		delete(l.totals, t.Name)
 	}
 	l.credit, l.dropped = cheapest[0].rank(), true
-}
-
-// values returns the values of a map in a deterministic order.
-func values[K cmp.Ordered, V any](m map[K]V) []V {
-	all := make([]V, 0, len(m))
-	for _, key := range slices.Sorted(maps.Keys(m)) {
-		all = append(all, m[key])
-	}
-	return all
 }

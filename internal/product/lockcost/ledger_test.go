@@ -2,7 +2,9 @@ package lockcost
 
 import (
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -92,7 +94,7 @@ func (m *model) check(t *rapid.T) {
 	if m.ledger.Dropped() {
 		require.Greater(t, len(m.requests), m.ledger.capacity)
 	} else {
-		require.ElementsMatch(t, values(want), costs)
+		require.ElementsMatch(t, slices.Collect(maps.Values(want)), costs)
 	}
 	for i, c := range costs {
 		w, above := want[c.Name], costs[max(0, i-1)]
