@@ -16,8 +16,8 @@ type Observation struct {
 	Name  string   // of the lock, or the first of Names
 	Names []string // of a set, in the caller's order, or the one name of a single lock
 
-	// Outcome is "granted", "busy", "canceled" or "failed" for a wait, and "released" or "lost" for a hold. A wait is
-	// canceled when its context ends it, unless a deadline has passed because the servers did not serve the request.
+	// Outcome is "granted", "busy", "canceled" or "failed" for a wait, and "released" or "lost" for a hold. A wait that
+	// its context ends is "canceled", also at a deadline, but "failed" if its error is an *OutOfTimeError.
 	Outcome string
 
 	Start    time.Time
