@@ -60,7 +60,7 @@ func readCompanion(config string) (found companion.Settings, err error) {
 		return found, fmt.Errorf("%s is a directory; name the file %s", config, filepath.Join(config, "lockd.yaml"))
 	}
 	if found, err = companion.Read(companion.PathOf(config)); errors.Is(err, fs.ErrNotExist) {
-		return found, fmt.Errorf("%w; %s", err, exportHint)
+		return found, fmt.Errorf("%w; check that the variable names a lockd.yaml, and %s", err, exportHint)
 	} else if err != nil {
 		return found, err
 	}

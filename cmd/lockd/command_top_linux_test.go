@@ -15,7 +15,7 @@ import (
 func TestTopRedrawsATerminalUntilItIsStopped(t *testing.T) {
 	t.Parallel()
 	endpoint := lockdtest.Start(t).Endpoints()[0]
-	for _, name := range []string{"a\u202e", "b"} {
+	for _, name := range []string{"a\u202e" + strings.Repeat("x", 80), "b"} {
 		require.Zero(t, lockd(nil, "acquire", name, "--ttl", "1m", "--endpoints", endpoint).code)
 	}
 	keyboard, screen := openTerminalPair(t)
@@ -29,7 +29,7 @@ func TestTopRedrawsATerminalUntilItIsStopped(t *testing.T) {
 
 	lines := bufio.NewScanner(keyboard)
 	for range 2 {
-		for _, want := range []string{`\x1b\[H.*Names: 2`, `^$`, `^WAITED`, ` a\\u202e$`} {
+		for _, want := range []string{`\x1b\[H.*Names: 2`, `^$`, `^WAITED`, ` a\\u202ex+…$`} {
 			require.True(t, lines.Scan())
 			require.Regexp(t, want, lines.Text())
 		}

@@ -65,9 +65,20 @@ func (r topReport) draw(screen *os.File) error {
 	r.text(table)
 	_ = table.Flush() // a Builder can't fail
 	lines := slices.Collect(strings.Lines(text.String()))
-	if _, height, err := term.GetSize(int(screen.Fd())); err == nil && height > 1 {
+	if width, height, err := term.GetSize(int(screen.Fd())); err == nil && height > 1 {
 		lines = lines[:min(len(lines), height-1)] // the cursor takes the last line
+		for i, line := range lines {
+			lines[i] = cutAt(width, line)
+		}
 	}
 	_, err := screen.WriteString(erase + wrapOff + strings.Join(lines, "") + wrapOn)
 	return err
+}
+
+// cutAt marks where a line is cut. A terminal would put the last character there, and so show a name that no lock has.
+func cutAt(width int, line string) string {
+	if characters := []rune(line); width > 0 && len(characters)-len("\n") > width {
+		return string(characters[:width-1]) + "…\n"
+	}
+	return line
 }

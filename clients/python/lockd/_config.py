@@ -30,7 +30,10 @@ def read_config(yaml_path: str) -> Config:
     try:
         return _parse(path, _load(path))
     except FileNotFoundError:
-        why = "it does not exist: run `lockd access export` with the same LOCKD_CONFIG to write it, or set LOCKD_URLS"
+        why = (
+            "it does not exist: check that the variable names a lockd.yaml, and "
+            "run `lockd access export` with the same LOCKD_CONFIG to write it, or set LOCKD_URLS"
+        )
     except (OSError, ValueError) as error:
         why = str(error)
     raise ValueError(f"LOCKD_CONFIG is set, but {path} can't be used: {why}")

@@ -25,7 +25,9 @@ export function readConfig(yamlPath: string): Config {
   try {
     return parse(path, load(path));
   } catch (error) {
-    const advice = "run `lockd access export` with the same LOCKD_CONFIG to write it, or set LOCKD_URLS";
+    const advice =
+      "check that the variable names a lockd.yaml, and " +
+      "run `lockd access export` with the same LOCKD_CONFIG to write it, or set LOCKD_URLS";
     const why = Object(error).code === "ENOENT" ? `it does not exist: ${advice}` : messageOf(error);
     throw new Error(`lockd: LOCKD_CONFIG is set, but ${path} can't be used: ${why}`);
   }

@@ -47,8 +47,8 @@ const FENCE: Column = { table: "fence", key: "name", mark: "token" };
  * Raises the mark of `resource` to `token` in the open transaction of `connection`, or throws `Stale`. The mark stays
  * locked until the transaction ends. Read after this call, with `FOR UPDATE` on MySQL, and commit before you release.
  *
- * After any failure in a transaction, nothing of it can be committed: roll back as usual. A connection of `mysql2` is
- * closed for that, and its pool opens another.
+ * Any failure in a transaction closes the connection, so that nothing of it can be committed. Roll back and release it
+ * as usual, and its pool opens another.
  */
 export async function raiseMark(
   connection: Connection,
@@ -62,7 +62,7 @@ export async function raiseMark(
       return await raise(database, marksOf(options), keyOf(resource), checkedToken(token));
     }
   } catch (error) {
-    await database.preventCommit();
+    database.close();
     throw error;
   }
   throw new Error("lockd: raiseMark protects nothing outside a transaction: begin one on this connection first");
@@ -74,9 +74,11 @@ async function raise(database: Database, marks: Column, resource: string, token:
   const mark = await lockMark(database, marks, resource);
   if (mark > token) throw new Stale(resource, token, mark);
   if (mark === 0n) await database.checkEngine?.(marks.table, resource);
-  // An equal mark is written too, so that PostgreSQL fails a transaction whose snapshot lacks this one.
+  // An equal mark is written too, so that PostgreSQL fails a transaction whose snapshot lacks this one. GREATEST is for
+  // a caller that has stopped waiting and rolled back: the row is no longer locked then.
   const [first, second] = database.parameters;
-  const update = `UPDATE ${marks.table} SET ${marks.mark} = ${first} WHERE ${marks.key} = ${second}`;
+  const higher = `GREATEST(${marks.mark}, CAST(${first} AS DECIMAL(19)))`;
+  const update = `UPDATE ${marks.table} SET ${marks.mark} = ${higher} WHERE ${marks.key} = ${second}`;
   await database.rows(update, String(token), resource);
 }
 

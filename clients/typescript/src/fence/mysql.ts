@@ -1,11 +1,12 @@
-import type { Database } from "./database.js";
+import { acceptRollback, type Database, type Queryable } from "./database.js";
 
 export interface MySQLConnection {
   /** Only a connection with callbacks has it. */
   promise?(): MySQLConnection;
+  /** The connection with callbacks, beneath one with promises. */
+  connection: Queryable;
   query(statement: unknown): Promise<unknown[]>;
   execute(options: object, values: string[]): Promise<[unknown[][]]>;
-  rollback(): Promise<void>;
   on(event: "error", listener: () => void): void;
   destroy(): void;
 }
@@ -39,19 +40,10 @@ export function mysql(given: MySQLConnection): Database {
       throw new Error(`lockd: ${engine} can't keep a mark locked: run ALTER TABLE ${table} ENGINE=InnoDB`);
     },
 
-    // MySQL has no state in which COMMIT fails and ROLLBACK works, so the connection has to end.
-    async preventCommit() {
+    close() {
       connection.on("error", () => {}); // a later statement without a callback would end the process
       connection.destroy();
-      acceptRollback(connection);
+      acceptRollback(connection.connection);
     },
   };
-}
-
-/** Lets a rollback of a closed connection succeed. In the caller's `catch`, its error would replace the guard's. */
-function acceptRollback(closed: MySQLConnection): void {
-  const query = closed.query.bind(closed);
-  closed.rollback = async () => {};
-  closed.query = async (statement) =>
-    /^\s*rollback\b/i.test(Object(statement).sql ?? statement) ? [] : query(statement);
 }

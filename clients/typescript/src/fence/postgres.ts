@@ -1,4 +1,4 @@
-import type { Database } from "./database.js";
+import { acceptRollback, type Database } from "./database.js";
 
 export interface PostgresClient {
   query(query: string | object): Promise<{ rows: unknown[][] }>;
@@ -6,11 +6,6 @@ export interface PostgresClient {
 }
 
 const NO_ACTIVE_TRANSACTION = "25P01";
-
-// A failed statement is not enough: a savepoint would revive the transaction, and its COMMIT would report no error.
-// So another transaction takes its place. The query of a cursor WITH HOLD runs at the COMMIT, and this one fails.
-const REPLACE_TRANSACTION = `ROLLBACK; BEGIN; DECLARE lockd_fence CURSOR WITH HOLD FOR
-  SELECT current_setting(reason) FROM unnest(ARRAY['lockd: no commit after raiseMark has failed']) AS reason`;
 
 export function postgres(client: PostgresClient): Database {
   return {
@@ -28,8 +23,10 @@ export function postgres(client: PostgresClient): Database {
       }
     },
 
-    async preventCommit() {
-      await client.query(REPLACE_TRANSACTION).catch(() => client.end());
+    // A failed statement is not enough: a savepoint would revive the transaction, and its COMMIT would report no error.
+    close() {
+      client.end().catch(() => {}); // it refuses further statements at once
+      acceptRollback(client);
     },
   };
 }

@@ -42,7 +42,7 @@ async function somebodyWaits() {
 /** Goes on like a caller that has swallowed an error. */
 async function assertNoCommit(connection) {
   await connection.query(ADD_ENTRY).catch(swallow);
-  await assert.rejects(connection.query("COMMIT"), /raiseMark has failed|closed/);
+  await assert.rejects(connection.query("COMMIT"), /closed|not queryable/);
   assert.equal(await value(pool, "SELECT count(*) FROM journal"), "0");
 }
 
@@ -80,6 +80,30 @@ test("a savepoint does not revive a stale transaction", async () => {
 test("the caller's rollback keeps the error, and the pool serves who waits for it", async () => {
   await present(LATER);
   await Promise.all([assert.rejects(present(EARLIER), Stale), present(LATER)]);
+});
+
+test("a call whose caller rolls back meanwhile lowers no mark", async () => {
+  const [connection, method] = [await begin(), isMySQL ? "execute" : "query"];
+  const send = connection[method].bind(connection);
+  connection[method] = async (statement, ...rest) => {
+    if (/^UPDATE/.test(statement.sql ?? statement.text)) await connection.query("ROLLBACK").then(() => present(LATER));
+    return send(statement, ...rest);
+  };
+  await raiseMark(connection, "report", EARLIER);
+  await assert.rejects(present(EARLIER), Stale);
+});
+
+test("a call that fails after its caller's rollback leaves no open transaction in the pool", async () => {
+  await present(LATER);
+  let abandoned;
+  const giveUp = (connection) => {
+    abandoned = assert.rejects(raiseMark(connection, "report", EARLIER), Stale);
+    throw new Error("too slow");
+  };
+  await assert.rejects(transaction(pool, giveUp), /too slow/);
+  await abandoned;
+  const written = await pool.query(ADD_ENTRY).catch(swallow); // pg's pool may hand out the closed one once
+  assert.equal(await value(await begin(), "SELECT count(*) FROM journal"), written ? "1" : "0");
 });
 
 test("a stale error can be logged as JSON", () => {
@@ -173,7 +197,7 @@ if (isMySQL) {
     const { connection } = await begin();
     await assert.rejects(raiseMark(connection, "report", EARLIER), Stale);
     connection.query(ADD_ENTRY);
-    connection.rollback();
+    await connection.promise().rollback();
     await assertNoCommit(connection.promise());
   });
 
@@ -184,14 +208,13 @@ if (isMySQL) {
     await pool.query("ALTER TABLE fence ENGINE=InnoDB");
   });
 } else {
-  test("a snapshot from before an equal token fails, and the connection can begin again", async () => {
+  test("a snapshot from before an equal token fails", async () => {
     await present(EARLIER);
     const connection = await session(["BEGIN ISOLATION LEVEL REPEATABLE READ", "SELECT 1"]);
     await present(EARLIER);
     await assert.rejects(raiseMark(connection, "report", LATER), { code: "40001" });
-    await connection.query("ROLLBACK; BEGIN");
-    await raiseMark(connection, "report", LATER);
-    await connection.query("COMMIT");
+    await new Promise((resolve) => connection.query({ text: "ROLLBACK" }, resolve)).then(assert.ifError);
+    await assertNoCommit(connection);
   });
 
   test("nothing commits after the driver's own timeout", async () => {
