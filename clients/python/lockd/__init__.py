@@ -8,6 +8,7 @@ from ._client import Client
 from ._errors import Busy, Denied, Error, Lost, Revoked, Unavailable
 from ._events import Event, Revocation
 from ._lock import Lock, current_lock, lock_all
+from ._observer import Observation
 from ._queries import Holder
 from ._watch import Watch
 
@@ -20,6 +21,7 @@ __all__ = [
     "Holder",
     "Lock",
     "Lost",
+    "Observation",
     "Revocation",
     "Revoked",
     "Unavailable",

@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import functools
 from collections.abc import Callable
+from typing import TypeVar
 
 from ._block import watch_block
-from ._errors import Lost
+from ._errors import Error, Lost
 from ._log import logger
 from ._reactor import Cluster, current_reactor
 from ._request import Request
 from ._system import now, start_thread
 from ._ticket import Caller, Ticket
 from ._waiters import Waiter, blocking_waiter, task_waiter
+
+E = TypeVar("E", bound=Error)
 
 
 class Claim(Caller):
@@ -23,14 +27,15 @@ class Claim(Caller):
         self._reactor = current_reactor()
         self._cluster = cluster
         self._waiter = waiter
-        self._on_lost = on_lost
+        self._on_lost = functools.partial(contextvars.copy_context().run, on_lost) if on_lost else None
+        self._asked_at = self._answered_at = now()
         self._block: Callable[[], object] | None = None
         self.loop = waiter.loop_key or id(self)
         self.ticket = Ticket(request, self)
 
     @property
     def held(self) -> bool:
-        return self.ticket.accepted and self._is_ours() and self.ticket.is_valid(now())
+        return self.ticket.accepted and self.is_ours() and self.ticket.is_valid(now())
 
     @property
     def is_held_without_block(self) -> bool:
@@ -52,12 +57,13 @@ class Claim(Caller):
 
         Returns 0 if the caller has been delayed for so long that the grant is gone. It must call `resume` then.
         """
+        self._answered_at = now()
         if error := self.ticket.error:
             if self.ticket.withdrawn:
                 self.leave()  # tells the scheduler that the loop runs again
             self.ticket.left, self._block = True, None
-            raise error
-        if now() >= self.ticket.deadline or not self.ticket.take():
+            raise self._label(error)
+        if self._answered_at >= self.ticket.deadline or not self.ticket.take():
             return 0
         self.ticket.accepted = True
         logger.debug("acquired %s", self.ticket)
@@ -69,7 +75,7 @@ class Claim(Caller):
 
     def leave(self, waiter: Waiter | None = None) -> None:
         """Starts the end of the ticket. It does not block, and is safe to repeat and to interrupt."""
-        if self._is_ours():
+        if self.is_ours():
             self.ticket.is_valid(now())  # decides whether the lock has lasted until now
             self.ticket.left = True
             done = functools.partial(self._reactor.wake_last, waiter) if waiter else None
@@ -77,7 +83,7 @@ class Claim(Caller):
         self._block = None
 
     def leave_and_wait(self) -> None:
-        if self._is_ours() and self._reactor.can_answer():
+        if self.is_ours() and self._reactor.can_answer():
             waiter = blocking_waiter()
             self.leave(waiter)
             waiter.wait()
@@ -91,18 +97,22 @@ class Claim(Caller):
             self.leave()
             return
         self.leave(waiter)
-        if self._is_ours():
+        if self.is_ours():
             await waiter.wait_for_cleanup()
 
     def raise_if_lost(self) -> None:
-        if self.ticket.accepted and self._is_ours():
+        if self.ticket.accepted and self.is_ours():
             if self.ticket.lost:
-                raise self.ticket.loss_error()
+                raise self._label(self.ticket.loss_error())
             logger.debug("released %s", self.ticket)
 
-    def _is_ours(self) -> bool:
+    def is_ours(self) -> bool:
         """A forked child leaves the lock to its parent."""
         return self._reactor is current_reactor()
+
+    def _label(self, error: E) -> E:
+        error.lock_name, error.waited = self.ticket.request.name, self._answered_at - self._asked_at
+        return error
 
     # For the background thread.
 
@@ -129,6 +139,6 @@ class Claim(Caller):
     def _call_back(self, error: Lost) -> None:
         try:
             if self._on_lost and self.ticket.accepted:
-                self._on_lost(error)
+                self._on_lost(self._label(error))
         except Exception:
             logger.exception("on_lost has raised an exception")

@@ -9,9 +9,19 @@ from typing import TYPE_CHECKING
 
 from ._errors import Lost
 from ._lock import Lock
+from ._observer import Observation
 from ._queries import Holder, Query
 from ._reactor import Cluster, current_reactor
-from ._request import check_name, check_names, check_owner, check_watch, make_request, make_set_request
+from ._request import (
+    UNNAMED,
+    check_callback,
+    check_name,
+    check_names,
+    check_owner,
+    check_watch,
+    make_request,
+    make_set_request,
+)
 from ._settings import read_settings
 from ._waiters import Waiter, blocking_waiter, task_waiter
 from ._watch import Watch
@@ -28,6 +38,7 @@ class Client:
         tls: the context for `https://`; by default from the variables LOCKD_TLS*, or LOCKD_CONFIG.
         credential_file: the file with the bearer credential; by default from LOCKD_CREDENTIAL_FILE or LOCKD_CONFIG.
         owner: the default for the `owner` of its locks.
+        observer: is called with an `Observation` after each wait and each hold, by the caller's thread or task.
     """
 
     def __init__(
@@ -37,16 +48,19 @@ class Client:
         tls: ssl.SSLContext | None = None,
         credential_file: str | os.PathLike[str] | None = None,
         owner: str = "",
+        observer: Callable[[Observation], object] | None = None,
     ) -> None:
+        if observer is not None:
+            check_callback("observer", observer)
         self._owner = check_owner(owner)
-        self._cluster = Cluster(read_settings(urls, tls, credential_file))
+        self._cluster = Cluster(read_settings(urls, tls, credential_file), observer)
 
     def __repr__(self) -> str:
         return f"<lockd.Client {','.join(map(str, self._cluster.addresses))}>"
 
     def lock(
         self,
-        name: str,
+        name: str | Callable[..., str],
         *,
         ttl: float = 10,
         wait: float | None = None,
@@ -59,15 +73,17 @@ class Client:
         on_lost: Callable[[Lost], object] | None = None,
     ) -> Lock:
         """Returns a lock that is not acquired yet. `Lock` describes the arguments."""
+        fixed = UNNAMED if callable(name) else name
         owner = check_owner(owner) or self._owner
         return Lock._create(
-            lambda: (make_request(name, ttl, wait, at_least, owner, value, at_most, seats, shared), self._cluster),
+            lambda: (make_request(fixed, ttl, wait, at_least, owner, value, at_most, seats, shared), self._cluster),
             on_lost,
+            name,
         )
 
     def lock_all(
         self,
-        names: Sequence[str],
+        names: Sequence[str] | Callable[..., Sequence[str]],
         *,
         ttl: float = 10,
         wait: float | None = None,
@@ -76,8 +92,9 @@ class Client:
         on_lost: Callable[[Lost], object] | None = None,
     ) -> Lock:
         """Returns a lock for several names that is not acquired yet. See `lockd.lock_all`."""
-        checked, owner = check_names(names), check_owner(owner) or self._owner
-        return Lock._create(lambda: (make_set_request(checked, ttl, wait, owner, value), self._cluster), on_lost)
+        checked = (UNNAMED,) if callable(names) else check_names(names)
+        owner = check_owner(owner) or self._owner
+        return Lock._create(lambda: (make_set_request(checked, ttl, wait, owner, value), self._cluster), on_lost, names)
 
     def holder(self, name: str) -> Holder | None:
         """Returns who holds the lock, or None if it is free.

@@ -4,9 +4,17 @@ from __future__ import annotations
 
 
 class Error(Exception):
-    """The request was refused. Also the base of the other errors."""
+    """The request was refused. Also the base of the other errors.
+
+    Attributes:
+        lock_name: the lock's name, or the first name of a set. It is None for a watch and for a wrong argument.
+        waited: the seconds for which the caller waited for the lock, or None if it did not ask for one.
+    """
 
     __module__ = "lockd"
+
+    lock_name: str | None = None
+    waited: float | None = None
 
 
 class Busy(Error):

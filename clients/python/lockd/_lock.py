@@ -18,9 +18,11 @@ from ._block import exit_method
 from ._claim import Claim
 from ._config import read_config
 from ._errors import Lost
+from ._observer import Stopwatch
 from ._reactor import Cluster, current_reactor
-from ._request import Request, check_names, make_request, make_set_request
+from ._request import UNNAMED, Request, check_callback, check_names, make_request, make_set_request, rename
 from ._settings import join_urls, read_settings
+from ._system import now
 from ._waiters import Waiter, blocking_waiter, task_waiter
 
 if TYPE_CHECKING:
@@ -39,7 +41,8 @@ class Lock:
     """One grant of a lock. All locks with the same `urls`, `tls` and `credential_file` share a default client.
 
     Args:
-        name: 1 to 255 bytes of UTF-8 without control characters.
+        name: 1 to 255 bytes of UTF-8 without control characters. A decorator also takes a function, which gets the
+            arguments of each call and returns the name.
         ttl: seconds after which the lock is freed if this process stops renewing it.
         wait: seconds to wait for the lock. 0 tries once, and None has no limit.
         urls: the members' HTTP addresses; by default from LOCKD_URLS or LOCKD_CONFIG, or else those of `lockd dev`.
@@ -51,7 +54,8 @@ class Lock:
         at_most: seconds after the grant at which the lock is revoked. None has no limit.
         seats: makes the lock a semaphore for at most this many holders: 1 to 10,000.
         shared: holds the lock together with other shared holders, and with nobody else.
-        on_lost: is called once if the lock is lost, on a thread of its own or on the caller's event loop.
+        on_lost: is called once if the lock is lost, on a thread of its own or on the caller's event loop. It sees
+            the context variables that the caller had when it asked for the lock.
 
     Attributes:
         name: the lock's name.
@@ -62,10 +66,12 @@ class Lock:
     """
 
     _claim: Claim | None = None  # here, because `__del__` also runs after `__init__` has failed
+    _stopwatch: Stopwatch | None = None
+    _make_name: Callable[..., object] | None = None
 
     def __init__(
         self,
-        name: str,
+        name: str | Callable[..., str],
         *,
         ttl: float = 10,
         wait: float | None = None,
@@ -80,26 +86,33 @@ class Lock:
         shared: bool = False,
         on_lost: Callable[[Lost], object] | None = None,
     ) -> None:
+        fixed = UNNAMED if callable(name) else name
         urls = join_urls(urls)
         self._prepare(
             lambda: (
-                make_request(name, ttl, wait, at_least, owner, value, at_most, seats, shared),
+                make_request(fixed, ttl, wait, at_least, owner, value, at_most, seats, shared),
                 _shared_cluster(read_settings(urls, tls, credential_file, _shared_config)),
             ),
             on_lost,
+            name,
         )
 
     @classmethod
-    def _create(cls, resolve: Callable[[], tuple[Request, Cluster]], on_lost: Callable[[Lost], object] | None) -> Lock:
+    def _create(
+        cls, resolve: Callable[[], tuple[Request, Cluster]], on_lost: Callable[[Lost], object] | None, name: object
+    ) -> Lock:
         lock = cls.__new__(cls)
-        lock._prepare(resolve, on_lost)
+        lock._prepare(resolve, on_lost, name)
         return lock
 
     def _prepare(
-        self, resolve: Callable[[], tuple[Request, Cluster]], on_lost: Callable[[Lost], object] | None
+        self, resolve: Callable[[], tuple[Request, Cluster]], on_lost: Callable[[Lost], object] | None, name: object
     ) -> None:
-        if on_lost is not None and (not callable(on_lost) or inspect.iscoroutinefunction(on_lost)):
-            raise TypeError(f"on_lost must be a function that is not async, not {on_lost!r}")
+        if on_lost is not None:
+            check_callback("on_lost", on_lost)
+        if callable(name):
+            check_callback("what makes the name", name)
+            self._make_name = name
         # A decorator resolves again for each call: the environment and the process may differ from those at import.
         self._resolve = resolve
         self._request, self._cluster = resolve()
@@ -158,10 +171,16 @@ class Lock:
                 claim = self._start(waiter)
                 waiter.wait()
                 self.token = claim.accept()
+            if self._stopwatch:
+                self._stopwatch.grant()
             return self
-        except BaseException:
-            if self._claim and not self._claim.ticket.left:
-                self._claim.leave_and_wait()
+        except BaseException as error:
+            try:
+                if self._claim and not self._claim.ticket.left:
+                    self._exit(failed=True)
+            finally:
+                if self._stopwatch:
+                    self._stopwatch.fail(error)
             raise
 
     async def acquire_async(self) -> Self:
@@ -173,10 +192,16 @@ class Lock:
                 claim = self._start(waiter)
                 await waiter.wait()
                 self.token = claim.accept()
+            if self._stopwatch:
+                self._stopwatch.grant()
             return self
         except BaseException as error:
-            if self._claim and not self._claim.ticket.left:
-                await self._exit_async(failed=type(error))
+            try:
+                if self._claim and not self._claim.ticket.left:
+                    await self._exit_async(failed=type(error))
+            finally:
+                if self._stopwatch:
+                    self._stopwatch.fail(error)
             raise
 
     def release(self) -> None:
@@ -210,17 +235,27 @@ class Lock:
     def __call__(self, function: F) -> F:
         """Decorates a function, so that each call runs under a new lock with these settings. See `current_lock`."""
         if not callable(function):
-            raise TypeError(f"a lock can only decorate a function, not {function!r}")
+            raise TypeError(f"a lock can only decorate a function, not {function!r}: write @lockd.lock(name)")
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
             raise TypeError("a generator would run after the release: use `with lockd.lock(...)` inside it")
-        new_lock = functools.partial(Lock._create, self._resolve, self._on_lost)
         wrap = _wrap_async if inspect.iscoroutinefunction(function) else _wrap
-        return cast(F, functools.wraps(function)(wrap(function, new_lock)))
+        return cast(F, functools.wraps(function)(wrap(function, self._for_call)))
+
+    def _for_call(self, /, *args: object, **kwargs: object) -> Lock:
+        lock = Lock._create(self._resolve, self._on_lost, self.name)
+        if self._make_name:
+            lock._request = rename(lock._request, self._make_name(*args, **kwargs))
+            lock.name = lock._request.name
+        return lock
 
     def _use(self) -> None:
+        if self._make_name:
+            raise TypeError("a lock whose name is a function can only be used as a decorator")
         if next(self._uses):
             state = "; this one stays held until its `release`" if self.held else ""
             raise RuntimeError(f"a Lock is for one grant: call lockd.lock() anew for each `with` or `acquire`{state}")
+        if self._cluster.observer is not None:
+            self._stopwatch = Stopwatch(self._cluster.observer, self.names)
 
     def _start(self, waiter: Waiter) -> Claim:
         if self._claim:
@@ -236,7 +271,11 @@ class Lock:
     def _exit(self, failed: object) -> None:
         if claim := self._claim:
             report = not (failed or claim.ticket.left)
-            claim.leave_and_wait()
+            left_at = now()
+            try:
+                claim.leave_and_wait()
+            finally:
+                self._observe_hold(left_at)
             if report:
                 claim.raise_if_lost()
 
@@ -244,20 +283,28 @@ class Lock:
         """Starts the release at once, because the coroutine that it returns may never run."""
         claim = self._claim
         report = claim and not (failed or claim.ticket.left)
+        left_at = now()
         if claim:
             claim.leave()
 
         async def confirm() -> None:
-            if claim and failed is not GeneratorExit:  # which forbids any further await
-                await claim.leave_and_wait_async()
-                if report:
-                    claim.raise_if_lost()
+            try:
+                if claim and failed is not GeneratorExit:  # which forbids any further await
+                    await claim.leave_and_wait_async()
+            finally:
+                self._observe_hold(left_at)
+            if claim and report:
+                claim.raise_if_lost()
 
         return confirm()
 
+    def _observe_hold(self, left_at: float) -> None:
+        if self._stopwatch and self._claim and self._claim.is_ours():
+            self._stopwatch.release(left_at, lost=self._claim.ticket.lost)
+
 
 def lock_all(
-    names: Sequence[str],
+    names: Sequence[str] | Callable[..., Sequence[str]],
     *,
     ttl: float = 10,
     wait: float | None = None,
@@ -273,13 +320,15 @@ def lock_all(
     The caller gets all names or none, each with its own token, and losing one loses all. The names are taken in byte
     order, so sets can't deadlock each other. Earlier names are held while later ones are awaited.
     """
-    checked, urls = check_names(names), join_urls(urls)
+    checked = (UNNAMED,) if callable(names) else check_names(names)
+    urls = join_urls(urls)
     return Lock._create(
         lambda: (
             make_set_request(checked, ttl, wait, owner, value),
             _shared_cluster(read_settings(urls, tls, credential_file, _shared_config)),
         ),
         on_lost,
+        names,
     )
 
 
@@ -299,9 +348,9 @@ def _calling_line() -> tuple[str, int]:
     return frame.f_code.co_filename, frame.f_lineno
 
 
-def _wrap(function: Callable[..., Any], new_lock: Callable[[], Lock]) -> Callable[..., Any]:
+def _wrap(function: Callable[..., Any], new_lock: Callable[..., Lock]) -> Callable[..., Any]:
     def locked(*args: Any, **kwargs: Any) -> Any:
-        with new_lock() as lock:
+        with new_lock(*args, **kwargs) as lock:
             previous = _current.set(lock)
             try:
                 result = function(*args, **kwargs)
@@ -316,9 +365,9 @@ def _wrap(function: Callable[..., Any], new_lock: Callable[[], Lock]) -> Callabl
     return locked
 
 
-def _wrap_async(function: Callable[..., Any], new_lock: Callable[[], Lock]) -> Callable[..., Any]:
+def _wrap_async(function: Callable[..., Any], new_lock: Callable[..., Lock]) -> Callable[..., Any]:
     async def locked(*args: Any, **kwargs: Any) -> Any:
-        async with new_lock() as lock:
+        async with new_lock(*args, **kwargs) as lock:
             previous = _current.set(lock)
             try:
                 return await function(*args, **kwargs)

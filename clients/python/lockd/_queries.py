@@ -51,6 +51,7 @@ class Query:
 
     def result(self) -> Holder | None:
         if isinstance(self.outcome, Error):
+            self.outcome.lock_name = self.name
             raise self.outcome
         return self.outcome
 

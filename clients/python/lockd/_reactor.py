@@ -15,6 +15,7 @@ import sys
 import threading
 import traceback
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from ._credential import Credential
 from ._log import Log
@@ -26,12 +27,16 @@ from ._settings import TLS, Settings, TLSFiles, parse_addresses
 from ._system import Worker, new_lock, now, thread_id
 from ._waiters import Waiter, wake_all
 
+if TYPE_CHECKING:
+    from ._observer import Observation
+
 
 class Cluster:
     """One client's view of the servers."""
 
-    def __init__(self, settings: Settings) -> None:
+    def __init__(self, settings: Settings, observer: Callable[[Observation], object] | None = None) -> None:
         self._settings = settings
+        self.observer = observer
         self.addresses = parse_addresses(settings)
         tls = TLS(settings.tls or TLSFiles()) if any(address.secure for address in self.addresses) else None
         file = settings.credential_file
@@ -41,11 +46,11 @@ class Cluster:
         # A scheduler belongs to the reactor that has made it, so a forked child never sees its parent's tickets.
         self.scheduler: tuple[Reactor, Scheduler] | None = None
 
-    def __reduce__(self) -> tuple[type[Cluster], tuple[Settings]]:
-        """A copy has the settings, and none of the locks and connections."""
+    def __reduce__(self) -> tuple[type[Cluster], tuple[Settings, object]]:
+        """A copy has the settings and the observer, and none of the locks and connections."""
         if self._settings.tls is not None and not isinstance(self._settings.tls, TLSFiles):
             raise TypeError("a lockd.Client with an ssl.SSLContext can't be pickled: use the variables LOCKD_TLS*")
-        return Cluster, (self._settings,)
+        return Cluster, (self._settings, self.observer)
 
     def refresh_credential(self) -> None:
         """Is for callers, so that a new request has a recent credential, and no renewal waits for a disk."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import inspect
 import math
 import numbers
 import os
@@ -10,7 +11,7 @@ import re
 import socket
 import sys
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from ._errors import InvalidText
 
@@ -20,6 +21,7 @@ MAX_PATIENCE = 45
 MAX_TRY_TIME = 5  # enough for a failover
 MAX_SEATS = 10_000
 MAX_SET = 16
+UNNAMED = "<function>"  # stands for the name that a decorator's function will make for each call
 
 _CONTROL = re.compile("[\x00-\x1f\x7f-\x9f]")
 
@@ -96,6 +98,19 @@ def make_request(
 def make_set_request(names: tuple[str, ...], ttl: float, wait: float | None, owner: str, value: str) -> Request:
     """Takes the result of `check_names`."""
     return make_request(names[0], ttl, wait, 0, owner, value)._replace(names=names)
+
+
+def rename(request: Request, given: Any) -> Request:
+    """Returns the request with the name, or for a set the names, that a decorator's function has made."""
+    if not request.names:
+        return request._replace(name=check_name(given))
+    names = check_names(given)
+    return request._replace(name=names[0], names=names)
+
+
+def check_callback(what: str, given: object) -> None:
+    if not callable(given) or inspect.iscoroutinefunction(given):
+        raise TypeError(f"{what} must be a function that is not async, not {given!r}")
 
 
 def check_names(names: Sequence[str]) -> tuple[str, ...]:

@@ -7,6 +7,7 @@ import { errorOf, LockError, messageOf, Revoked, subjectOf } from "./errors.js";
 import { Lease } from "./lease.js";
 import type { News, Request } from "./messages.js";
 import { onAbort } from "./signals.js";
+import type { Stopwatch } from "./stopwatch.js";
 import type { Grant, Lock, LockOptions, LockSet, Revocation } from "./types.js";
 
 /** "expired" means that the lease is over, and the worker has yet to say why. */
@@ -31,10 +32,15 @@ export class Acquisition<Proof> implements Operation {
   /** Both may refer to the holder's `release`, so they are dropped at the first renewal or at the release. */
   #grant: Deferred<Holding<Proof>> | undefined = deferred();
   #origin: Error | undefined = new Error();
+  /** The frames of `#origin`, once they were needed. */
+  #frames: string | undefined;
+  readonly #calledAt: number;
+  #waitedMs: number | undefined;
   readonly #end = deferred<void>();
   readonly #lease = new Lease();
   readonly #id: number;
   readonly #name: string;
+  readonly #firstName: string;
   readonly #callerSignal: AbortSignal | undefined;
   readonly #stopWatchingSignal: (() => void) | undefined;
   readonly #onLost: LockOptions["onLost"];
@@ -49,11 +55,14 @@ export class Acquisition<Proof> implements Operation {
     request: Request,
     { signal, onLost }: LockOptions,
     private readonly prove: Prover<Proof>,
+    private readonly stopwatch: Stopwatch | undefined,
   ) {
     this.#name = subjectOf(request);
+    this.#firstName = request.name;
     this.#onLost = onLost && AsyncResource.bind(onLost); // it runs in the context of its caller, not of the worker
     this.#id = channel.begin(this);
-    channel.send({ type: "acquire", id: this.#id, request, lease: this.#lease.memory, calledAt: steady() });
+    this.#calledAt = steady();
+    channel.send({ type: "acquire", id: this.#id, request, lease: this.#lease.memory, calledAt: this.#calledAt });
     this.#callerSignal = signal;
     if (signal) this.#stopWatchingSignal = onAbort(signal, () => this.#abandon(signal.reason));
   }
@@ -77,14 +86,29 @@ export class Acquisition<Proof> implements Operation {
     } else if (news.type === "lost") {
       if (this.#lose(news.reason, news.revocation)) this.channel.warn(`lost the lock ${this.#name}: ${news.reason}`);
     } else {
-      if (news.problem) this.#abandon(errorOf(this.#name, news.problem));
+      if (news.problem) this.#fail(errorOf(this.#name, news.problem));
       this.#end.resolve();
     }
   }
 
   interrupt(reason: string): void {
-    if (this.#state === "waiting") this.#abandon(new LockError("unavailable", `${this.#name}: ${reason}`));
+    if (this.#state === "waiting") this.#fail(new LockError("unavailable", `${this.#name}: ${reason}`));
     else if (this.#lose(reason)) this.channel.send({ type: "surrender", id: this.#id });
+  }
+
+  #fail(error: LockError): void {
+    if (this.#state === "waiting") this.#abandon(this.#label(error));
+  }
+
+  /** The error was made for a message from the worker, so its own stack would not show who asked for the lock. */
+  #label(error: LockError): LockError {
+    const waitedMs = this.#waitedMs ?? steady() - this.#calledAt;
+    return Object.assign(error, { lockName: this.#firstName, waitedMs, stack: `${error}\n${this.#formatOrigin()}` });
+  }
+
+  #formatOrigin(): string {
+    this.#frames ??= String(this.#origin?.stack).replace(/^Error.*\n?/, "");
+    return this.#frames;
   }
 
   #abandon(error: unknown): void {
@@ -100,6 +124,7 @@ export class Acquisition<Proof> implements Operation {
 
   #accept(proof: Proof): void {
     this.#stopWaiting("held");
+    this.#waitedMs = steady() - this.#calledAt;
     this.channel.allowExit(this.#id);
     const acquisition = this;
     const release = () => this.#release();
@@ -118,7 +143,7 @@ export class Acquisition<Proof> implements Operation {
 
   /** Begins only at the first renewal, because most locks are released before, and formatting a stack is slow. */
   #warnIfDropped(release: object): void {
-    const stack = String(this.#origin?.stack).replace(/^Error\n/, "");
+    const stack = this.#formatOrigin();
     this.#grant = undefined;
     this.#origin = undefined;
     dropped.register(release, () => {
@@ -154,7 +179,7 @@ export class Acquisition<Proof> implements Operation {
   #lose(reason: string, revocation?: Revocation): boolean {
     if (this.#state !== "held" && this.#state !== "expired") return false;
     const detail = `${this.#name}: ${reason}`;
-    const loss = revocation ? new Revoked(detail, revocation) : new LockError("lost", detail);
+    const loss = this.#label(revocation ? new Revoked(detail, revocation) : new LockError("lost", detail));
     this.#state = "lost";
     this.#loss = loss;
     this.#controller?.abort(loss);
@@ -168,17 +193,22 @@ export class Acquisition<Proof> implements Operation {
   async #release(): Promise<void> {
     const isFirst = !this.#releaseCalled;
     this.#releaseCalled = true;
+    const releasedAt = this.stopwatch ? steady() : 0;
+    const isHeld = this.#isHeld();
+    if (this.#state === "expired") this.#formatOrigin(); // for the error that is yet to come
     // The lock's getters keep this object alive until V8's next full collection, which is costly with these attached.
     this.#grant = undefined;
     this.#origin = undefined;
-    if (this.#isHeld()) {
+    if (isHeld) {
       this.#state = "released";
       this.#controller?.abort(); // before the command, so that listeners stop their work while the lock is still taken
     }
     this.channel.send({ type: "release", id: this.#id });
     this.channel.keepAlive(this.#id);
     await this.#end.promise;
-    if (isFirst && this.#loss) throw this.#loss;
+    if (!isFirst) return;
+    this.stopwatch?.report("hold", this.#loss ? "lost" : "released", releasedAt);
+    if (this.#loss) throw this.#loss;
   }
 }
 

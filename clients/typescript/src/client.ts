@@ -11,11 +11,12 @@ import {
 } from "./arguments.js";
 import { runIsolated } from "./callbacks.js";
 import { Channel } from "./channel.js";
-import { errorOf, LockError } from "./errors.js";
-import type { Request } from "./messages.js";
+import { errorOf } from "./errors.js";
+import type { Problem, Request } from "./messages.js";
 import { Directory } from "./names.js";
 import { CLIENT_KEYS, checkKeys, type Keys, LOCK_KEYS, SET_KEYS, WATCH_KEYS } from "./options.js";
 import { findConfig, findCredential, findSettings } from "./settings.js";
+import { Stopwatch } from "./stopwatch.js";
 import type {
   ClientOptions,
   Grant,
@@ -34,6 +35,7 @@ import { type Host, Watcher } from "./watcher.js";
 export class Client implements AsyncDisposable {
   readonly #channel: Channel;
   readonly #owner: string;
+  readonly #observer: ClientOptions["observer"];
   readonly #closed = new AbortController();
   readonly #host: Host;
   #closing: Promise<void> | undefined;
@@ -43,6 +45,8 @@ export class Client implements AsyncDisposable {
     const warn = warnerFor(options.logger);
     checkKeys(options, CLIENT_KEYS, warn);
     this.#owner = checkLabel("the owner", options.owner ?? `${hostname()}:${process.pid}`);
+    if (options.observer != null) checkFunction("observer", options.observer);
+    this.#observer = options.observer;
     const config = findConfig(options);
     const settings = findSettings(options, config, warn);
     const credential = findCredential(options, config, settings, warn);
@@ -67,9 +71,16 @@ export class Client implements AsyncDisposable {
   }
 
   #acquire<Proof>(request: Request, options: LockOptions, prove: Prover<Proof>): Promise<Holding<Proof>> {
-    this.#checkOpen();
-    if (options.signal?.aborted) throw options.signal.reason;
-    return new Acquisition(this.#channel, request, options, prove).granted;
+    const stopwatch = this.#observer && new Stopwatch(this.#observer, request, this.#host.warn);
+    let granted: Promise<Holding<Proof>>;
+    try {
+      this.#checkOpen();
+      if (options.signal?.aborted) throw options.signal.reason;
+      granted = new Acquisition(this.#channel, request, options, prove, stopwatch).granted;
+    } catch (error) {
+      granted = Promise.reject(error);
+    }
+    return stopwatch ? stopwatch.timeWait(granted, options.signal) : granted;
   }
 
   /**
@@ -100,17 +111,17 @@ export class Client implements AsyncDisposable {
   async holder(name: string): Promise<Holder | undefined> {
     checkName(name);
     this.#checkOpen();
-    return new Promise((resolve, reject) => {
+    const { holder, problem } = await new Promise<{ holder?: Holder; problem?: Problem }>((resolve) => {
       const id = this.#channel.begin({
         receive(news) {
-          if (news.type !== "ended") return;
-          if (news.problem) reject(errorOf(name, news.problem));
-          else resolve(news.holder);
+          if (news.type === "ended") resolve(news);
         },
-        interrupt: (reason) => reject(new LockError("unavailable", `${name}: ${reason}`)),
+        interrupt: (detail) => resolve({ problem: { code: "unavailable", detail } }),
       });
       this.#channel.send({ type: "query", id, name });
     });
+    if (problem) throw Object.assign(errorOf(name, problem), { lockName: name }); // here the stack shows the caller
+    return holder;
   }
 
   /**

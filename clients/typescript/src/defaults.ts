@@ -2,7 +2,7 @@
 
 import { Client, emitWarning, runLocked, type UsingArguments } from "./client.js";
 import { checkKeys, type Keys, keysOf, LOCK_KEYS, SET_KEYS, WATCH_KEYS, withUrls } from "./options.js";
-import { DEV_ADDRESSES, readEnvironment, splitAddresses } from "./settings.js";
+import { DEV_ADDRESSES, findConfigPath, readEnvironment, splitAddresses } from "./settings.js";
 import type {
   Grant,
   Holder,
@@ -81,11 +81,10 @@ function withoutUrls(options: Options): LockOptions {
 
 function clientFor(options: Pick<Options, "urls">, keys: Keys): Client {
   checkKeys(options, keys, emitWarning);
-  const given = options.urls == null ? undefined : splitAddresses(options.urls);
+  let urls = options.urls == null ? undefined : splitAddresses(options.urls);
+  if (urls?.length === 0) urls = process.env.LOCKD_CONFIG ? undefined : DEV_ADDRESSES;
   const environment = readEnvironment();
-  const fallback = environment.config ? undefined : DEV_ADDRESSES;
-  const urls = given?.length === 0 ? fallback : given;
-  const key = JSON.stringify([urls, environment]);
+  const key = JSON.stringify([urls, environment, findConfigPath(urls, environment.urls)]);
   let client = clients.get(key);
   if (!client) {
     client = new Client({ urls });

@@ -5,6 +5,11 @@ export type Code = "busy" | "lost" | "refused" | "unavailable";
 
 /** A lock was not granted or was lost, or a query failed. Decide by `code`; the message is for people. */
 export class LockError extends Error {
+  /** The lock's name, or the first name of a set. A watch and a wrong argument have none. */
+  declare readonly lockName?: string;
+  /** How long the caller waited for the lock, if it asked for one. */
+  declare readonly waitedMs?: number;
+
   constructor(
     readonly code: Code,
     detail: string,
@@ -34,6 +39,11 @@ export class Denied extends LockError {
     super("refused", detail);
   }
 }
+
+// A stack takes its first line from the prototype. The names are spelled out, because minifiers rename classes.
+LockError.prototype.name = "LockError";
+Revoked.prototype.name = "Revoked";
+Denied.prototype.name = "Denied";
 
 /** Returns the error for a problem with `subject`. */
 export function errorOf(subject: string, { code, detail, denied }: Problem): LockError {

@@ -10,6 +10,7 @@ export type {
   LockOptions,
   LockSet,
   LockSetOptions,
+  Observation,
   Options,
   Revocation,
   Watch,

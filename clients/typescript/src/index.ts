@@ -12,6 +12,7 @@ export type {
   LockOptions,
   LockSet,
   LockSetOptions,
+  Observation,
   Options,
   Revocation,
   Watch,

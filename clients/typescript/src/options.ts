@@ -19,7 +19,7 @@ export const LOCK_KEYS: Keys = {
 export const SET_KEYS: Keys = { known: LOCK_KEYS.known, corrections: { ttl: "ttlMs", wait: "waitMs" } };
 export const WATCH_KEYS = keysOf("cursor", "signal");
 export const TLS_KEYS = keysOf("ca", "cert", "key");
-export const CLIENT_KEYS = withUrls(keysOf("tls", "credentialFile", "owner", "logger"));
+export const CLIENT_KEYS = withUrls(keysOf("tls", "credentialFile", "owner", "logger", "observer"));
 
 /** The keys that the process has warned about. */
 const reported = new Set<string>();

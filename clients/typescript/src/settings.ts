@@ -15,13 +15,10 @@ export const DEV_ADDRESSES = ["127.0.0.1:7402", "127.0.0.1:7412", "127.0.0.1:742
 
 const PEM_HEADER = "-----BEGIN ";
 
-type Variable = "config" | "urls" | "tls" | "ca" | "cert" | "key" | "credentialFile";
-
-/** Returns the variables on which a client's settings depend. An empty variable counts as absent. */
-export function readEnvironment(): Partial<Record<Variable, string>> {
+/** Returns the variables that hold a client's settings. An empty variable counts as absent. */
+export function readEnvironment(): Partial<Record<"urls" | "tls" | "ca" | "cert" | "key" | "credentialFile", string>> {
   const { env } = process;
   return {
-    config: env.LOCKD_CONFIG || undefined,
     urls: env.LOCKD_URLS || undefined,
     tls: env.LOCKD_TLS || undefined,
     ca: env.LOCKD_TLS_CA || undefined,
@@ -32,9 +29,13 @@ export function readEnvironment(): Partial<Record<Variable, string>> {
 }
 
 /** A client that has addresses from elsewhere ignores LOCKD_CONFIG, which may be meant for another cluster. */
-export function findConfig(options: ClientOptions): Config | undefined {
-  const { config, urls = "" } = readEnvironment();
-  return config && options.urls == null && splitAddresses(urls).length === 0 ? readConfig(config) : undefined;
+export function findConfigPath(urlsOption: unknown, urlsVariable = ""): string | undefined {
+  return urlsOption != null || /[^\s,]/.test(urlsVariable) ? undefined : process.env.LOCKD_CONFIG;
+}
+
+export function findConfig({ urls }: ClientOptions): Config | undefined {
+  const path = findConfigPath(urls, readEnvironment().urls);
+  return path ? readConfig(path) : undefined;
 }
 
 export function findSettings(

@@ -22,7 +22,7 @@ const MAX_LOG_LENGTH = 4096;
  * Starts `lockd dev` on free ports, and resolves when it is ready. `binary` is the path of lockd. The default is the
  * variable `LOCKD`, or else lockd on the PATH.
  */
-export async function startCluster(options: { binary?: string } = {}): Promise<Cluster> {
+export async function startCluster(options: { binary?: string | undefined } = {}): Promise<Cluster> {
   const binary = options.binary ?? (process.env.LOCKD || "lockd");
   for (let attempt = 1; ; attempt++) {
     try {

@@ -1,48 +1,66 @@
 import type { LockError } from "./errors.js";
 
+type Pem = string | Uint8Array;
+
 export interface ClientOptions {
   /**
    * The members' HTTP addresses, as an array or with commas. The default is `LOCKD_URLS`, then the cluster of
    * `LOCKD_CONFIG` with its TLS settings and credential, and then `lockd dev`.
    */
-  urls?: string | readonly string[];
+  urls?: string | readonly string[] | undefined;
   /**
    * Turns on TLS. Each field is PEM data, or the path of a file that is read again for each new connection. The
    * defaults are `LOCKD_TLS_CA`, `LOCKD_TLS_CERT` and `LOCKD_TLS_KEY`.
    */
-  tls?: { ca?: string | Uint8Array; cert?: string | Uint8Array; key?: string | Uint8Array };
+  tls?: { ca?: Pem | undefined; cert?: Pem | undefined; key?: Pem | undefined } | undefined;
   /**
    * The path of a file with the bearer credential, which is read again when it changes. The default is
    * `LOCKD_CREDENTIAL_FILE`. It needs TLS, except for loopback addresses.
    */
-  credentialFile?: string;
+  credentialFile?: string | undefined;
   /** The `owner` of locks that name none. The default is the host's name and the process ID. */
-  owner?: string;
+  owner?: string | undefined;
   /** Receives warnings, such as that of a failed release. The default is `process.emitWarning`. */
-  logger?: { warn(message: string): unknown };
+  logger?: { warn(message: string): unknown } | undefined;
+  /** Is called after each wait and each hold, in the caller's context. A promise that it returns is not awaited. */
+  observer?: ((observation: Observation) => unknown) | undefined;
+}
+
+/** A wait or a hold that has ended. */
+export interface Observation {
+  kind: "wait" | "hold";
+  /** The lock's name, or the first name of a set. */
+  name: string;
+  names: readonly string[];
+  /** A hold is "released" or "lost". The other outcomes are those of a wait. */
+  outcome: "granted" | "busy" | "canceled" | "failed" | "released" | "lost";
+  /** When it began, in milliseconds since the epoch. */
+  startMs: number;
+  /** A hold ends when the caller begins the release. */
+  durationMs: number;
 }
 
 export interface LockOptions {
   /** The time after which the lock is freed if its holder stops renewing it: 1 s to 24 h. The default is 10 s. */
-  ttlMs?: number;
+  ttlMs?: number | undefined;
   /** How long to wait for the lock. 0 does not queue. By default only `signal` ends the wait. */
-  waitMs?: number;
+  waitMs?: number | undefined;
   /** The lock stays taken for this long after its grant, even if it is released or its holder dies. */
-  atLeastMs?: number;
+  atLeastMs?: number | undefined;
   /** The lock is revoked this long after its grant: `atLeastMs` to 30 days. By default it has no such limit. */
-  atMostMs?: number;
+  atMostMs?: number | undefined;
   /** Makes the lock a semaphore for at most this many holders: 1 to 10,000. */
-  seats?: number;
+  seats?: number | undefined;
   /** Holds the lock together with other shared holders, and with nobody else. */
-  shared?: boolean;
+  shared?: boolean | undefined;
   /** Tells others who holds the lock: up to 255 bytes. */
-  owner?: string;
+  owner?: string | undefined;
   /** Text that others can read while the lock is held: up to 4,096 bytes. */
-  value?: string;
+  value?: string | undefined;
   /** Ends the wait with its reason. It has no effect after the grant. */
-  signal?: AbortSignal;
+  signal?: AbortSignal | undefined;
   /** Is called once if the lock is lost before its release. */
-  onLost?: (error: LockError) => unknown;
+  onLost?: ((error: LockError) => unknown) | undefined;
 }
 
 /** The locks of a set are exclusive, and have no minimum or maximum time. */
@@ -54,7 +72,7 @@ export type Options = LockOptions & {
    * The members' HTTP addresses, as an array or with commas. The default is `LOCKD_URLS`, then the cluster of
    * `LOCKD_CONFIG` with its TLS settings and credential, and then `lockd dev`.
    */
-  urls?: string | string[];
+  urls?: string | string[] | undefined;
 };
 
 /** A lock that was granted. It is renewed until it is released or lost. */
@@ -114,9 +132,9 @@ export interface Revocation {
 
 export interface WatchOptions {
   /** The `cursor` of the event after which to go on. By default the watch begins with the present state. */
-  cursor?: string;
+  cursor?: string | undefined;
   /** Ends the watch: the iteration rejects with its reason. */
-  signal?: AbortSignal;
+  signal?: AbortSignal | undefined;
 }
 
 /** The events of the locks with a prefix. Leaving a `for await` loop closes it. */
