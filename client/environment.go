@@ -40,7 +40,7 @@ func readEnvironment() (found companion.Settings, err error) {
 		return found, err
 	}
 	switch {
-	case len(found.Endpoints) > 0:
+	case cmp.Or(found.Endpoints...) != "":
 	case config != "":
 		err = fmt.Errorf(`LOCKD_CONFIG: %s has no "endpoints"; %s`, companion.PathOf(config), exportHint)
 	case os.Getenv("LOCKD_URLS") != "":

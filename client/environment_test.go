@@ -2,6 +2,7 @@ package client
 
 import (
 	"crypto/tls"
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
@@ -81,5 +82,26 @@ func TestAnUnusableEnvironmentNeverMeansLockdDev(t *testing.T) {
 		_, err := FromEnvironment()
 		require.Error(t, err, variable)
 		require.Regexp(t, cause, err.Error())
+	}
+}
+
+func TestTheFilesThatOtherClientsRefuseAreRefused(t *testing.T) {
+	text, err := os.ReadFile("../clients/vectors-config.json")
+	require.NoError(t, err)
+	swapped := strings.NewReplacer("urls", "endpoints", "endpoints", "urls").Replace(string(text))
+	var vectors struct{ Refused [][2]any }
+	require.NoError(t, json.Unmarshal([]byte(swapped), &vectors))
+	require.NotEmpty(t, vectors.Refused)
+	useEnvironment(t, "LOCKD_CONFIG=lockd.yaml")
+	for _, vector := range vectors.Refused {
+		content, _ := json.Marshal(vector[0])
+		if verbatim, is := vector[0].(string); is {
+			content = []byte(verbatim)
+		}
+		t.Run(string(content), func(t *testing.T) {
+			require.NoError(t, os.WriteFile("lockd.json", content, 0o600))
+			_, err := FromEnvironment()
+			require.ErrorContains(t, err, vector[1].(string))
+		})
 	}
 }

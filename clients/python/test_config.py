@@ -47,6 +47,15 @@ def test_each_setting_comes_from_the_argument_the_variable_or_the_file(file, mon
     assert read_settings(None, context, "/argument")[1:] == (context, ("/argument", "credential_file"))
 
 
+def test_two_dots_after_a_symbolic_link_lead_where_the_system_goes(tmp_path, monkeypatch):
+    (tmp_path / "team/release").mkdir(parents=True)
+    (tmp_path / "current").symlink_to("team/release")
+    (tmp_path / "team/lockd.json").write_text(json.dumps(MINIMAL | {"credential-file": "secret"}))
+    (tmp_path / "team/secret").write_text("secret")
+    monkeypatch.setenv("LOCKD_CONFIG", f"{tmp_path}/current/../lockd.yaml")
+    assert "127.0.0.1:1" in repr(lockd.Client())
+
+
 def test_the_variable_overrides_the_switch_for_tls(file, monkeypatch):
     file.write_text(json.dumps(MINIMAL | {"tls": True}))
     assert "https:" in repr(lockd.Client())

@@ -123,7 +123,7 @@ func (t transaction) run(ctx context.Context) error {
 	return t.Dialect.commit(tx)
 }
 
-// raiseMark locks the row of the mark until the transaction ends. It must be the first statement: after a SELECT, the
+// raiseMark locks the row of the mark until the transaction ends. Tx runs it first, because after a SELECT the
 // transaction could continue to read a snapshot from before another holder's commit.
 func (t transaction) raiseMark(ctx context.Context, tx *sql.Tx) error {
 	result, err := tx.ExecContext(ctx, t.raise, int64(t.token), t.resource, int64(t.token))

@@ -26,7 +26,7 @@ class Config(NamedTuple):
 def read_config(yaml_path: str) -> Config:
     if os.path.isdir(yaml_path):
         raise ValueError(f"LOCKD_CONFIG names a directory: set it to {os.path.join(yaml_path, 'lockd.yaml')}")
-    path = os.path.abspath(re.sub(r"\.ya?ml\Z", "", yaml_path) + ".json")
+    path = absolute(re.sub(r"\.ya?ml\Z", "", yaml_path) + ".json")
     try:
         return _parse(path, _load(path))
     except FileNotFoundError:
@@ -37,6 +37,11 @@ def read_config(yaml_path: str) -> Config:
     except (OSError, ValueError) as error:
         why = str(error)
     raise ValueError(f"LOCKD_CONFIG is set, but {path} can't be used: {why}")
+
+
+def absolute(path: str) -> str:
+    """Resolves no symbolic link, because a rotation replaces them, and so must keep each "..", unlike abspath."""
+    return path if os.path.isabs(path) else os.path.join(os.getcwd(), path)
 
 
 def _load(path: str) -> dict[str, Any]:

@@ -10,7 +10,7 @@ import urllib.parse
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
-from ._config import Config, read_config
+from ._config import Config, absolute, read_config
 from ._log import logger
 
 DEV_URLS = "127.0.0.1:7402,127.0.0.1:7412,127.0.0.1:7422"
@@ -120,9 +120,8 @@ def _find_credential_file(given: str | os.PathLike[str] | None, config: Config) 
     if not (path := given or os.environ.get("LOCKD_CREDENTIAL_FILE")):
         path = config.credential_file
         return CredentialFile(path, f"credential-file in {config.path}") if path else None
-    # The program may change its directory. Symbolic links are not resolved, because a rotation replaces them.
-    absolute = os.fspath(path) if os.path.isabs(path) else os.path.join(os.getcwd(), path)
-    return CredentialFile(absolute, "credential_file" if given else "LOCKD_CREDENTIAL_FILE")
+    # The program may change its directory.
+    return CredentialFile(absolute(os.fspath(path)), "credential_file" if given else "LOCKD_CREDENTIAL_FILE")
 
 
 def _find_tls(config: Config) -> TLSFiles | None:

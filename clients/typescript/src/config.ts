@@ -1,7 +1,7 @@
 // The settings for libraries, which are in a JSON file beside the YAML file that LOCKD_CONFIG names.
 
 import { existsSync, readFileSync, statSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { dirname, isAbsolute, join, sep } from "node:path";
 import { messageOf } from "./errors.js";
 
 const MAX_BYTES = 1024 * 1024;
@@ -21,7 +21,7 @@ export function readConfig(yamlPath: string): Config {
   if (existsSync(yamlPath) && statSync(yamlPath).isDirectory()) {
     throw new Error(`lockd: LOCKD_CONFIG names a directory: set it to ${join(yamlPath, "lockd.yaml")}`);
   }
-  const path = resolve(`${yamlPath.replace(/\.ya?ml$/, "")}.json`);
+  const path = absolute(`${yamlPath.replace(/\.ya?ml$/, "")}.json`);
   try {
     return parse(path, load(path));
   } catch (error) {
@@ -31,6 +31,11 @@ export function readConfig(yamlPath: string): Config {
     const why = Object(error).code === "ENOENT" ? `it does not exist: ${advice}` : messageOf(error);
     throw new Error(`lockd: LOCKD_CONFIG is set, but ${path} can't be used: ${why}`);
   }
+}
+
+/** Unlike `resolve`, it keeps each "..", which after a symbolic link does not undo the step before it. */
+export function absolute(path: string, directory?: string): string {
+  return isAbsolute(path) ? path : (directory ?? process.cwd()) + sep + path;
 }
 
 function load(path: string): Record<string, unknown> {
@@ -51,7 +56,7 @@ function parse(path: string, fields: Record<string, unknown>): Config {
   const [ca, cert, key, credentialFile] = ["tls-ca", "tls-cert", "tls-key", "credential-file"].map((name) => {
     const given = fields[name] ?? "";
     check(typeof given === "string", name, "a path");
-    return given ? resolve(dirname(path), given) : undefined;
+    return given ? absolute(given, dirname(path)) : undefined;
   });
   return { path, urls, tls, ca, cert, key, credentialFile };
 }

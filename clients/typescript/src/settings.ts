@@ -1,9 +1,8 @@
 // Finds a client's addresses, TLS settings and credential in its options, the environment and the file of LOCKD_CONFIG.
 
-import { resolve } from "node:path";
 import { createSecureContext } from "node:tls";
 import { checkObject, wrongType } from "./arguments.js";
-import { type Config, readConfig } from "./config.js";
+import { absolute, type Config, readConfig } from "./config.js";
 import { Credential, isLoopback } from "./credential.js";
 import { messageOf } from "./errors.js";
 import type { Pem, Settings } from "./messages.js";
@@ -79,7 +78,7 @@ export function findCredential(
     const rule = "a credential is sent over plain HTTP only to loopback addresses";
     throw new TypeError(`lockd: ${setting} is set, but ${url} does not use TLS: ${rule}`);
   }
-  return new Credential({ path: resolve(path), setting }, warn);
+  return new Credential({ path: absolute(path), setting }, warn);
 }
 
 export function splitAddresses(urls: unknown): string[] {
@@ -120,7 +119,7 @@ function toPem(what: string, given: unknown): Pem | undefined {
   if (given === undefined) return undefined;
   if (ArrayBuffer.isView(given)) return { text: new TextDecoder().decode(given as Uint8Array) };
   if (typeof given !== "string") throw wrongType(what, "a path or PEM data", given);
-  return given.includes(PEM_HEADER) ? { text: given } : { path: resolve(given) };
+  return given.includes(PEM_HEADER) ? { text: given } : { path: absolute(given) };
 }
 
 function checkTls(tls: Settings["tls"]): void {

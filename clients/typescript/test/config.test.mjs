@@ -1,6 +1,6 @@
 // LOCKD_CONFIG, and the JSON file beside the one that it names.
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -50,6 +50,16 @@ test("the credential comes from the option, the variable or the file", async (t)
   process.env.LOCKD_CREDENTIAL_FILE = path("variable");
   assert.equal(await shown(), "Bearer variable");
   assert.equal(await shown({ credentialFile: path("option") }), "Bearer option");
+});
+
+test("two dots after a symbolic link lead where the system goes", (t) => {
+  const path = configure(t);
+  mkdirSync(path("team/release"), { recursive: true });
+  symlinkSync("team/release", path("current"));
+  writeFileSync(path("team/lockd.json"), '{"version": 1, "urls": ["127.0.0.1:1"], "credential-file": "secret"}');
+  writeFileSync(path("team/secret"), "secret");
+  process.env.LOCKD_CONFIG = `${path("current")}/../lockd.yaml`;
+  assert.doesNotThrow(() => connect(t));
 });
 
 test("with addresses the file is not read", (t) => {
