@@ -117,7 +117,7 @@ def test_an_interrupted_observer_leaves_no_lock_behind(client, name, hold, kind,
 
 
 @pytest.mark.parametrize("hold", [in_block, in_task])
-def test_a_lock_is_renewed_while_the_observer_blocks_past_its_ttl(client, name, hold):
+def test_a_lock_is_renewed_while_the_observer_blocks_past_its_ttl(client, name, hold, caplog):
     def observe(observation):
         if observation.kind == "wait":
             with pytest.raises(lockd.Busy):
@@ -125,6 +125,7 @@ def test_a_lock_is_renewed_while_the_observer_blocks_past_its_ttl(client, name, 
 
     with lockd.Client(observer=observe) as observed:
         hold(observed.lock(name, ttl=3), lambda: None)
+    assert "the observer has raised" not in caplog.text  # or it might not have blocked at all
 
 
 def test_a_finalizer_does_not_run_the_observer_on_the_background_thread(member):
