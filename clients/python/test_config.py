@@ -63,6 +63,13 @@ def test_the_variable_overrides_the_switch_for_tls(file, monkeypatch):
     assert "http:" in repr(lockd.Client())
 
 
+def test_endpoints_that_other_clients_would_follow_cause_a_warning(file, monkeypatch, caplog):
+    file.write_text(json.dumps(MINIMAL))
+    monkeypatch.setenv("LOCKD_ENDPOINTS", "127.0.0.1:2")
+    lockd.Client()
+    assert f"{file} although LOCKD_ENDPOINTS" in caplog.text
+
+
 def test_with_addresses_the_file_is_not_read(file, monkeypatch):
     file.write_text("nonsense")
     lockd.Client("127.0.0.1:1")

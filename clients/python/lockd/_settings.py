@@ -60,8 +60,10 @@ def read_settings(
         raise TypeError(f"tls must be an ssl.SSLContext, not {type(tls).__name__}")
     given = join_urls(urls) or os.environ.get("LOCKD_URLS", "").strip()
     config = read(path) if not given and (path := os.environ.get("LOCKD_CONFIG")) else NO_CONFIG
+    if not given and os.environ.get("LOCKD_ENDPOINTS"):
+        _warn_of_endpoints(f"the addresses in {config.path}" if config.urls else f"lockd on localhost ({DEV_URLS})")
     return Settings(
-        given or config.urls or _dev_urls(),
+        given or config.urls or DEV_URLS,
         tls or _find_tls(config),
         _find_credential_file(credential_file, config),
     )
@@ -99,18 +101,12 @@ def join_urls(urls: Iterable[str] | None) -> str:
         raise TypeError(f"urls must be a str or a list of str, not {urls!r}") from None
 
 
-def _dev_urls() -> str:
-    if os.environ.get("LOCKD_ENDPOINTS"):
-        _warn_of_endpoints()
-    return DEV_URLS
-
-
 @functools.cache  # once in a process
-def _warn_of_endpoints() -> None:
+def _warn_of_endpoints(used: str) -> None:
     logger.warning(
-        "using lockd on localhost (%s) although LOCKD_ENDPOINTS is set: that variable has gRPC addresses, and this "
+        "using %s although LOCKD_ENDPOINTS is set: that variable has gRPC addresses, and this "
         "client needs the HTTP addresses in LOCKD_URLS",
-        DEV_URLS,
+        used,
     )
 
 

@@ -52,7 +52,7 @@ export function findSettings(
   };
   const switchedOn = environment.tls ? isSwitchedOn(environment.tls) : config?.tls;
   const secure = Boolean(switchedOn || options.tls || tls.ca || tls.cert || tls.key);
-  const addresses = config?.urls ?? findAddresses(options.urls, environment.urls, warn);
+  const addresses = givenAddresses(options.urls, environment.urls) ?? defaultAddresses(config, warn);
   const urls = [...new Set(addresses.map((address) => toUrl(address, secure ? "https" : "http")))];
 
   const plain = urls.find((url) => url.startsWith("http:"));
@@ -88,14 +88,19 @@ export function splitAddresses(urls: unknown): string[] {
   });
 }
 
-function findAddresses(option: unknown, variable: string | undefined, warn: (message: string) => void): string[] {
+function givenAddresses(option: unknown, variable: string | undefined): string[] | undefined {
   const addresses = splitAddresses(option ?? variable ?? "");
   if (addresses.length > 0) return addresses;
   if (option != null) throw new TypeError("lockd: urls has no address");
+  return undefined;
+}
+
+function defaultAddresses(config: Config | undefined, warn: (message: string) => void): string[] {
   if (process.env.LOCKD_ENDPOINTS) {
-    warn("using 127.0.0.1, because LOCKD_ENDPOINTS has gRPC addresses: put the members' HTTP addresses in LOCKD_URLS");
+    const used = config?.path ?? "127.0.0.1";
+    warn(`using ${used}, because LOCKD_ENDPOINTS has gRPC addresses: put the members' HTTP addresses in LOCKD_URLS`);
   }
-  return DEV_ADDRESSES;
+  return config?.urls ?? DEV_ADDRESSES;
 }
 
 function toUrl(address: string, defaultScheme: string): string {

@@ -62,6 +62,13 @@ test("two dots after a symbolic link lead where the system goes", (t) => {
   assert.doesNotThrow(() => connect(t));
 });
 
+test("endpoints that other clients would follow cause a warning", (t) => {
+  writeFileSync(configure(t)("lockd.json"), JSON.stringify({ version: 1, urls: ["127.0.0.1:1"] }));
+  t.after(() => delete process.env.LOCKD_ENDPOINTS);
+  process.env.LOCKD_ENDPOINTS = "127.0.0.1:2";
+  assert.match(connect(t).warnings.join(), /lockd.json.*LOCKD_ENDPOINTS/);
+});
+
 test("with addresses the file is not read", (t) => {
   writeFileSync(configure(t)("lockd.json"), "nonsense");
   connect(t, { urls: "127.0.0.1:1" });

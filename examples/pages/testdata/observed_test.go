@@ -15,7 +15,7 @@ func TestTheProgramRecordsItsLock(t *testing.T) {
 	main()
 	spans := recorder.Ended()
 	require.Len(t, spans, 3)
-	for i, name := range []string{"lock wait", "lock hold"} {
+	for i, name := range []string{"lockd.wait", "lockd.hold"} {
 		require.Equal(t, name, spans[i].Name())
 		require.Equal(t, spans[2].SpanContext(), spans[i].Parent())
 	}
