@@ -271,7 +271,7 @@ class Lock:
     def _exit(self, failed: object) -> None:
         if claim := self._claim:
             report = not (failed or claim.ticket.left)
-            left_at = now()
+            left_at = now() if self._stopwatch else 0
             try:
                 claim.leave_and_wait()
             finally:
@@ -283,7 +283,7 @@ class Lock:
         """Starts the release at once, because the coroutine that it returns may never run."""
         claim = self._claim
         report = claim and not (failed or claim.ticket.left)
-        left_at = now()
+        left_at = now() if self._stopwatch else 0
         if claim:
             claim.leave()
 
