@@ -34,7 +34,7 @@ def library(name):
 
 def server(variable):
     """Returns the address of a server, which .ci/run python-guards starts."""
-    return os.environ.get(variable) or skip(f"{variable} names no server: run .ci/run python-guards")
+    return os.environ.get(variable) or skip(f"{variable} names no server: run .ci/run guards")
 
 
 def run_shapes(test, exclusive, shared):
