@@ -188,6 +188,18 @@ func TestRaiseMarkAfterARead(t *testing.T) {
 	})
 }
 
+// This is why a read after the call needs no FOR UPDATE in PostgreSQL, even if the transaction keeps one snapshot.
+func TestRaiseMarkRefusesAnOldSnapshotOfPostgreSQL(t *testing.T) {
+	guard := database{dialect: sqlfence.PostgreSQL, server: postgres}.newGuard(t)
+	guard.Isolation = sql.LevelRepeatableRead
+	for _, mark := range []string{"new", "equal"} {
+		tx := begin(t, guard, "SELECT body FROM document", "SAVEPOINT mine")
+		require.NoError(t, raiseAndCommit(t.Context(), guard, begin(t, guard), earlier))
+		require.ErrorContains(t, guard.RaiseMark(t.Context(), tx, "report", later), "40001", "the mark was %s", mark)
+		requireNoCommit(t, guard, tx)
+	}
+}
+
 func TestRaiseMarkIsUndoneWithItsSavepoint(t *testing.T) {
 	each(t, func(t *testing.T, d database) {
 		guard := d.newGuard(t)

@@ -2,11 +2,16 @@ package main
 
 import (
 	"testing"
+	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 	"go.opentelemetry.io/otel"
+	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
+
+	"lockd/client"
 )
 
 func TestTheProgramRecordsItsLock(t *testing.T) {
@@ -21,4 +26,24 @@ func TestTheProgramRecordsItsLock(t *testing.T) {
 	}
 	require.True(t, seconds.DeleteLabelValues("wait", "app/video", "granted"))
 	require.True(t, seconds.DeleteLabelValues("hold", "app/video", "released"))
+}
+
+func TestALongHoldKeepsItsTimes(t *testing.T) {
+	recorder, registry := tracetest.NewSpanRecorder(), prometheus.NewRegistry()
+	otel.SetTracerProvider(trace.NewTracerProvider(trace.WithSpanProcessor(recorder)))
+	registry.MustRegister(seconds)
+	start := time.Unix(1e9, 0)
+	observe(t.Context(), client.Observation{Kind: "hold", Name: "a/b", Outcome: "lost", Start: start, Duration: time.Hour})
+
+	span := recorder.Ended()[0]
+	require.Equal(t, start, span.StartTime())
+	require.Equal(t, start.Add(time.Hour), span.EndTime())
+	require.Contains(t, span.Attributes(), attribute.String("lockd.name", "a/b"))
+	require.Contains(t, span.Attributes(), attribute.String("lockd.outcome", "lost"))
+
+	families, err := registry.Gather()
+	require.NoError(t, err)
+	histogram := families[0].Metric[0].Histogram
+	require.Equal(t, time.Hour.Seconds(), histogram.GetSampleSum())
+	require.NotZero(t, histogram.Bucket[len(histogram.Bucket)-1].GetCumulativeCount(), "no finite bucket has the hold")
 }
