@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import os
 import ssl
 from collections.abc import Callable, Sequence
@@ -75,11 +76,8 @@ class Client:
         """Returns a lock that is not acquired yet. `Lock` describes the arguments."""
         fixed = UNNAMED if callable(name) else name
         owner = check_owner(owner) or self._owner
-        return Lock._create(
-            lambda: (make_request(fixed, ttl, wait, at_least, owner, value, at_most, seats, shared), self._cluster),
-            on_lost,
-            name,
-        )
+        request = functools.partial(make_request, fixed, ttl, wait, at_least, owner, value, at_most, seats, shared)
+        return Lock._create(request, lambda: self._cluster, on_lost, name)
 
     def lock_all(
         self,
@@ -94,7 +92,8 @@ class Client:
         """Returns a lock for several names that is not acquired yet. See `lockd.lock_all`."""
         checked = (UNNAMED,) if callable(names) else check_names(names)
         owner = check_owner(owner) or self._owner
-        return Lock._create(lambda: (make_set_request(checked, ttl, wait, owner, value), self._cluster), on_lost, names)
+        request = functools.partial(make_set_request, checked, ttl, wait, owner, value)
+        return Lock._create(request, lambda: self._cluster, on_lost, names)
 
     def holder(self, name: str) -> Holder | None:
         """Returns who holds the lock, or None if it is free.

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from typing_extensions import Self
 
 F = TypeVar("F", bound=Callable[..., Any])
+OnLost = Callable[[Lost], object]
 
 _LAZY = types.CoroutineType, types.GeneratorType, types.AsyncGeneratorType
 
@@ -87,26 +88,21 @@ class Lock:
         on_lost: Callable[[Lost], object] | None = None,
     ) -> None:
         fixed = UNNAMED if callable(name) else name
-        urls = join_urls(urls)
-        self._prepare(
-            lambda: (
-                make_request(fixed, ttl, wait, at_least, owner, value, at_most, seats, shared),
-                _shared_cluster(read_settings(urls, tls, credential_file, _shared_config)),
-            ),
-            on_lost,
-            name,
-        )
+        # A closure would give the garbage collector one more object to track for each argument.
+        request = functools.partial(make_request, fixed, ttl, wait, at_least, owner, value, at_most, seats, shared)
+        cluster = functools.partial(_default_cluster, join_urls(urls), tls, credential_file)
+        self._prepare(request, cluster, on_lost, name)
 
     @classmethod
     def _create(
-        cls, resolve: Callable[[], tuple[Request, Cluster]], on_lost: Callable[[Lost], object] | None, name: object
+        cls, request: Callable[[], Request], cluster: Callable[[], Cluster], on_lost: OnLost | None, name: object
     ) -> Lock:
         lock = cls.__new__(cls)
-        lock._prepare(resolve, on_lost, name)
+        lock._prepare(request, cluster, on_lost, name)
         return lock
 
     def _prepare(
-        self, resolve: Callable[[], tuple[Request, Cluster]], on_lost: Callable[[Lost], object] | None, name: object
+        self, request: Callable[[], Request], cluster: Callable[[], Cluster], on_lost: OnLost | None, name: object
     ) -> None:
         if on_lost is not None:
             check_callback("on_lost", on_lost)
@@ -114,8 +110,8 @@ class Lock:
             check_callback("what makes the name", name)
             self._make_name = name
         # A decorator resolves again for each call: the environment and the process may differ from those at import.
-        self._resolve = resolve
-        self._request, self._cluster = resolve()
+        self._resolve_request, self._resolve_cluster = request, cluster
+        self._request, self._cluster = request(), cluster()
         self._on_lost = on_lost
         self._uses = itertools.count()
         self._made_at = _calling_line()
@@ -242,7 +238,7 @@ class Lock:
         return cast(F, functools.wraps(function)(wrap(function, self._for_call)))
 
     def _for_call(self, /, *args: object, **kwargs: object) -> Lock:
-        lock = Lock._create(self._resolve, self._on_lost, self.name)
+        lock = Lock._create(self._resolve_request, self._resolve_cluster, self._on_lost, self.name)
         if self._make_name:
             lock._request = rename(lock._request, self._make_name(*args, **kwargs))
             lock.name = lock._request.name
@@ -286,17 +282,16 @@ class Lock:
         left_at = now() if self._stopwatch else 0
         if claim:
             claim.leave()
+        return self._confirm_exit(claim, failed, report, left_at)
 
-        async def confirm() -> None:
-            try:
-                if claim and failed is not GeneratorExit:  # which forbids any further await
-                    await claim.leave_and_wait_async()
-            finally:
-                self._observe_hold(left_at)
-            if claim and report:
-                claim.raise_if_lost()
-
-        return confirm()
+    async def _confirm_exit(self, claim: Claim | None, failed: object, report: object, left_at: float) -> None:
+        try:
+            if claim and failed is not GeneratorExit:  # which forbids any further await
+                await claim.leave_and_wait_async()
+        finally:
+            self._observe_hold(left_at)
+        if claim and report:
+            claim.raise_if_lost()
 
     def _observe_hold(self, left_at: float) -> None:
         if self._stopwatch and self._claim and self._claim.is_ours():
@@ -321,15 +316,9 @@ def lock_all(
     order, so sets can't deadlock each other. Earlier names are held while later ones are awaited.
     """
     checked = (UNNAMED,) if callable(names) else check_names(names)
-    urls = join_urls(urls)
-    return Lock._create(
-        lambda: (
-            make_set_request(checked, ttl, wait, owner, value),
-            _shared_cluster(read_settings(urls, tls, credential_file, _shared_config)),
-        ),
-        on_lost,
-        names,
-    )
+    request = functools.partial(make_set_request, checked, ttl, wait, owner, value)
+    cluster = functools.partial(_default_cluster, join_urls(urls), tls, credential_file)
+    return Lock._create(request, cluster, on_lost, names)
 
 
 def current_lock() -> Lock:
@@ -338,6 +327,10 @@ def current_lock() -> Lock:
         return _current.get()
     except LookupError:
         raise RuntimeError("current_lock() must be called under a function that a lock decorates") from None
+
+
+def _default_cluster(urls: str, tls: ssl.SSLContext | None, credential_file: str | os.PathLike[str] | None) -> Cluster:
+    return _shared_cluster(read_settings(urls, tls, credential_file, _shared_config))
 
 
 def _calling_line() -> tuple[str, int]:
