@@ -188,6 +188,20 @@ func TestRaiseMarkAfterARead(t *testing.T) {
 	})
 }
 
+// In MySQL a plain read would begin the snapshot, which would then lack the writes of the holder that was waited for.
+func TestRaiseMarkBeginsNoSnapshotBeforeItWaits(t *testing.T) {
+	eachServer(t, func(t *testing.T, d database, guard sqlfence.Guard) {
+		first, second, result := begin(t, guard, addEntry), begin(t, guard), make(chan error, 1)
+		require.NoError(t, guard.RaiseMark(t.Context(), first, "report", earlier))
+		go func() { result <- guard.RaiseMark(t.Context(), second, "report", later) }()
+		d.awaitWaiting(t, guard.DB)
+		require.NoError(t, errors.Join(first.Commit(), <-result))
+		var entries int
+		require.NoError(t, second.QueryRow("SELECT count(*) FROM journal").Scan(&entries))
+		require.Equal(t, 1, entries)
+	})
+}
+
 // This is why a read after the call needs no FOR UPDATE in PostgreSQL, even if the transaction keeps one snapshot.
 func TestRaiseMarkRefusesAnOldSnapshotOfPostgreSQL(t *testing.T) {
 	guard := database{dialect: sqlfence.PostgreSQL, server: postgres}.newGuard(t)

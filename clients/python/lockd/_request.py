@@ -89,7 +89,7 @@ def make_request(
         wait,
         _seconds("at_least", at_least, 0, DAY),
         check_owner(owner) or _default_owner(os.getpid()),
-        "" if value is None else _text("value", value, 4096),
+        "" if value is None or value == "" else _text("value", value, 4096),
         None if at_most is None else _seconds("at_most", at_most, max(at_least, 0.001), MAX_AT_MOST),
         *_shape(seats, shared),
     )
@@ -133,7 +133,7 @@ def check_name(name: str) -> str:
 
 
 def check_owner(owner: str | None) -> str:
-    return "" if owner is None else _printable("owner", owner)
+    return "" if owner is None or owner == "" else _printable("owner", owner)
 
 
 def check_watch(prefix: str, cursor: str) -> tuple[str, str]:
