@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"lockd/internal/product/logqueue"
+	"lockd/internal/product/selfcheck"
 	"lockd/server"
 	"lockd/transport"
 	"lockd/wal"
@@ -39,6 +40,7 @@ type Daemon struct {
 	saver           *saver
 	scrubber        *scrubber
 	gatekeeper      *gatekeeper
+	checks          *selfcheck.Board
 
 	peerListener, clientListener, httpListener net.Listener
 
@@ -57,6 +59,10 @@ type Daemon struct {
 	closeBegun atomic.Bool
 	err        error // why the node stopped; valid when done is closed
 	done       chan struct{}
+}
+
+func init() {
+	selfcheck.BoardOf = func(d any) *selfcheck.Board { return d.(*Daemon).checks }
 }
 
 // Start starts a node and returns once it is listening. Use Ready to find out whether the cluster is formed and has a
@@ -79,6 +85,7 @@ func Start(config Config) (*Daemon, error) {
 		meters: newMeters(), inbox: newInbox(),
 		handoverDone: make(chan struct{}), closing: make(chan struct{}), done: make(chan struct{}),
 	}
+	d.checks = selfcheck.NewBoard(d.logger)
 	if err := d.open(); err != nil {
 		return nil, errors.Join(err, d.closeOpened())
 	}

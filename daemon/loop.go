@@ -9,6 +9,8 @@ import (
 	"lockd/internal/product/boottime"
 	"lockd/internal/product/credentials"
 	"lockd/internal/product/operation"
+	"lockd/internal/product/release"
+	"lockd/internal/product/selfcheck"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
@@ -33,6 +35,7 @@ type loop struct {
 	logger          *slog.Logger
 	lockLog         lockLog
 	lockMeters      lockMeters
+	checks          *selfcheck.Board
 
 	gatekeeper    *gatekeeper
 	policy        *credentials.Policy           // whose rules the server has; nil: none
@@ -292,6 +295,7 @@ func (l *loop) answer(id server.CallID, answer server.Answer) {
 	case server.Inspected:
 		leads := l.clientAddresses.of(a.Node.Leader)
 		a.LeaderClient, a.LeaderHTTP, a.Unreached = leads.Client, leads.HTTP, unreached(l.peers, l.peerAddresses)
+		a.Release, a.Problems = release.Version, l.checks.Problems()
 		if l.policy != nil {
 			a.AccessRules, a.ReportOnly = l.policy.Digest, l.policy.Rules.ReportOnly
 			a.RulesStale = l.gatekeeper.files.Stale()

@@ -10,6 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"lockd/internal/product/connlimit"
+	"lockd/internal/product/release"
+	"lockd/internal/product/selfcheck"
 	"lockd/raft"
 	"lockd/server"
 )
@@ -135,6 +137,9 @@ var gauges = []gauge{
 var (
 	refusedDesc = prometheus.NewDesc("lockd_refusals_total", "Calls refused, by reason.", []string{"reason"}, nil)
 
+	buildDesc = prometheus.NewDesc("lockd_build_info", "Always 1. The label has the release that this process runs.", []string{"release"}, nil)
+	checkDesc = prometheus.NewDesc("lockd_self_check_failing", "1 while the member might not start again, or can't serve every client. lockd status says why.", []string{"check"}, nil)
+
 	inboxDesc     = prometheus.NewDesc("lockd_inbox_events", "Calls and messages that the member has received and not processed yet.", nil, nil)
 	diskDesc      = prometheus.NewDesc("lockd_disk_records", "Records that wait for the disk.", nil, nil)
 	rotFoundDesc  = prometheus.NewDesc("lockd_rot_found_total", "Log files and snapshots that were found damaged while the node ran.", nil, nil)
@@ -181,6 +186,10 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	d := c.daemon
 	emit := func(desc *prometheus.Desc, kind prometheus.ValueType, value uint64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(desc, kind, float64(value), labels...)
+	}
+	emit(buildDesc, prometheus.GaugeValue, 1, release.Version)
+	for _, check := range selfcheck.All {
+		emit(checkDesc, prometheus.GaugeValue, oneIf(d.checks.Detail(check) != ""), check)
 	}
 	emit(inboxDesc, prometheus.GaugeValue, uint64(d.inbox.depth()))
 	emit(diskDesc, prometheus.GaugeValue, uint64(d.disk.depth()))

@@ -195,8 +195,8 @@ func (d *Daemon) startLoop(node *server.Server) {
 		logger:        d.logger, began: boottime.Now(), heartbeat: d.config.Heartbeat, stateBudget: d.config.Limits.StateBytes,
 		callers: map[server.CallID]transport.Caller{}, handoverDone: d.handoverDone, fail: d.fail,
 		delays: delayWatch{}, rollbacks: map[raft.ID]raft.Term{}, checkParticipation: d.checkParticipation,
-		lockLog:    lockLog{logger: d.logger, all: d.config.LogAllEvents},
-		gatekeeper: d.gatekeeper, actions: map[server.CallID]server.Call{},
+		lockLog: lockLog{logger: d.logger, all: d.config.LogAllEvents},
+		checks:  d.checks, gatekeeper: d.gatekeeper, actions: map[server.CallID]server.Call{},
 	}
 	for _, work := range []func() error{d.disk.run, d.saver.run, d.scrubber.run} {
 		d.writers.Go(func() {

@@ -167,6 +167,16 @@ type Inspected struct {
 
 	// GrantDelay is how long a recovered cluster still grants no lock, from Time on. Zero: no delay is running.
 	GrantDelay time.Duration
+
+	// Release is that of this member's binary, such as "0.5.0". Empty: 0.4.0 or earlier, which reports no problems.
+	Release  string
+	Problems []Problem
+}
+
+// Problem is a reason why a member might not start again, or can't serve every client.
+type Problem struct {
+	Check  string // "data", "keys", "storage", "configuration" or "certificates"; later releases may add others
+	Detail string // for people: what is wrong, and what to do
 }
 
 // Unreached is a member that a node can't send to.

@@ -86,6 +86,7 @@ func inspectedToProto(i server.Inspected) *lockdv1.StatusResponse {
 		Removed: uint64(n.Removed), ElectionTimeout: duration(n.ElectionTimeout), ElectionTime: duration(n.ElectionTime),
 		Sync: duration(n.Sync), Links: each(n.Links, linkToProto), AccessRules: i.AccessRules, ReportOnly: i.ReportOnly,
 		RulesRequired: i.RulesRequired, RulesStale: i.RulesStale, GrantDelay: duration(i.GrantDelay),
+		Release: i.Release, Problems: each(i.Problems, problemToProto),
 	}
 }
 
@@ -99,6 +100,7 @@ func inspectedFromProto(m *lockdv1.StatusResponse) server.Inspected {
 	return server.Inspected{
 		AccessRules: m.GetAccessRules(), ReportOnly: m.GetReportOnly(), RulesRequired: m.GetRulesRequired(),
 		RulesStale: m.GetRulesStale(), GrantDelay: m.GetGrantDelay().AsDuration(),
+		Release: m.GetRelease(), Problems: each(m.GetProblems(), problemFromProto),
 		Node: raft.Status{
 			ID: raft.ID(m.GetId()), Role: role, Term: raft.Term(m.GetTerm()),
 			Vote: raft.ID(m.GetVote()), Leader: raft.ID(m.GetLeader()), Transfer: raft.ID(m.GetTransfer()),
@@ -117,6 +119,14 @@ func inspectedFromProto(m *lockdv1.StatusResponse) server.Inspected {
 		Members:      each(m.GetProgress(), progressFromProto),
 		LeaderClient: m.GetLeaderAddress(), LeaderHTTP: m.GetLeaderHttp(), Unreached: each(m.GetUnreached(), unreachedFromProto),
 	}
+}
+
+func problemToProto(p server.Problem) *lockdv1.Problem {
+	return &lockdv1.Problem{Check: p.Check, Detail: p.Detail}
+}
+
+func problemFromProto(m *lockdv1.Problem) server.Problem {
+	return server.Problem{Check: m.GetCheck(), Detail: m.GetDetail()}
 }
 
 func linkToProto(l raft.LinkStatus) *lockdv1.Link {

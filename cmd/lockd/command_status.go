@@ -51,6 +51,15 @@ type nodeRow struct {
 	AccessRules string        `json:"access_rules,omitempty"`
 	// RulesStale says that the member can't use its present rules file.
 	RulesStale bool `json:"rules_stale,omitempty"`
+	// Release is empty for 0.4.0 and earlier.
+	Release string `json:"release,omitempty"`
+}
+
+// memberProblem is a self-check that fails.
+type memberProblem struct {
+	Member number `json:"member"`
+	Check  string `json:"check"`
+	Detail string `json:"detail"`
 }
 
 type unreachedMember struct {
@@ -77,6 +86,10 @@ type clusterStatus struct {
 	Nodes []nodeRow `json:"nodes"`
 	// Others are the members that have not answered at any of the endpoints.
 	Others []otherMember `json:"others,omitempty"`
+	// Problems are the self-checks that fail, also at members that are not among the endpoints.
+	Problems []memberProblem `json:"problems,omitempty"`
+	// Warnings are all that the text shows, apart from AccessWarnings.
+	Warnings []string `json:"warnings,omitempty"`
 	// Slow says which disks and links are slow, what that means, and what to do.
 	Slow []string `json:"slow,omitempty"`
 	// Access is what the members that have answered do about access rules; empty: none has answered.
@@ -87,8 +100,9 @@ type clusterStatus struct {
 	HiddenWarnings uint32   `json:"hidden_warnings,omitempty"`
 
 	statuses    overview.Statuses
-	denial      error // why the servers do not tell their status; nil if one does
-	leaderError error // of asking a leader that is not among the endpoints
+	unchecked   []raft.ID // voters that could tell their status, and have not
+	denial      error     // why the servers do not tell their status; nil if one does
+	leaderError error     // of asking a leader that is not among the endpoints
 
 	leaderView memberView // from which Spare was computed
 }
@@ -99,17 +113,18 @@ func newStatus() *cobra.Command {
 		Example: `lockd status --config lockd-cluster/admin/lockd.yaml
 lockd status --await-spare 5m   # before you stop a member`,
 		Long: `Show the leader, and the state of each server at --endpoints. The other members follow, as the leader sees them.
-Warnings name members that can't be reached, damaged logs, slow disks and links, and what is left of the grant delay
-after a recovery. A line says whether the servers have access rules and enforce them. Warnings follow if the rules of
-any members differ or look mistyped, if keys can't be fetched, and if an identity is near its quota or has to renew its
-certificate.
+Warnings name members that can't be reached or might not start again, damaged logs, slow disks and links, mixed releases,
+and what is left of the grant delay after a recovery. A line says whether the servers have access rules and enforce them.
+Warnings follow if the rules of any members differ or look mistyped, if keys can't be fetched, and if an identity is near
+its quota or has to renew its certificate.
 
 LAG is the number of log entries that a member lacks, DISK is the typical time to write and fsync a record, and LINKS is
 the typical round-trip time to each other member. The exit code is 69 if no leader is known, and 77 if the servers deny the
 request.
 
 Before you stop a member, use --await-spare. If a leader is known, the exit code is then 0 only if one more voter
-may fail, and 75 otherwise.`,
+may fail, and 75 otherwise. A voter that has lost its data, or can't serve every client, counts as failed. To repair such
+a member, restart it without this check, as the runbook says.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	wait := addDurationFlag(command.Flags(), "await-spare", 0, "wait this long for a spare voter, and fail if there is none; 0s looks once")
@@ -222,6 +237,7 @@ func nodeOf(endpoint string, i inspection, lags map[raft.ID]number) nodeRow {
 		Version: int(i.answer.Version), Supports: int(i.answer.Supports),
 		Disk: measured(node.Sync), Links: linksOf(&node), ElectionTimeout: measured(node.ElectionTimeout),
 		Access: overview.ModeOf(i.answer), AccessRules: i.answer.AccessRules, RulesStale: i.answer.RulesStale,
+		Release: i.answer.Release,
 	}
 	if lag, known := lags[node.ID]; known {
 		r.Lag = &lag

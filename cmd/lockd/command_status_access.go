@@ -31,10 +31,13 @@ func (s clusterStatus) askOverview(ctx context.Context, reached *client.Client) 
 	return whole, err
 }
 
-// addOverview adds the warnings of all members, also of those that are not among the endpoints.
-func (s *clusterStatus) addOverview(ctx context.Context, reached *client.Client) {
-	whole, err := s.askOverview(ctx, reached)
-	s.assess(s.statuses.WithMembers(whole))
+// useOverview adds the warnings of all members, also of those that are not among the endpoints.
+func (s *clusterStatus) useOverview(whole *lockdv1.OverviewResponse, err error) {
+	all := s.statuses.WithMembers(whole)
+	if status.Code(err) != codes.Unimplemented { // before 0.4.0, a member can't ask the others
+		s.unchecked = all.Unchecked()
+	}
+	s.assess(all)
 	s.AccessWarnings, s.HiddenWarnings = append(s.AccessWarnings, whole.GetAccessWarnings()...), whole.GetHiddenWarnings()
 	if err != nil && status.Code(err) != codes.Unimplemented {
 		s.AccessWarnings = append(s.AccessWarnings, "further warnings could not be read: "+status.Convert(err).Message())
@@ -46,6 +49,7 @@ func (s *clusterStatus) assess(all overview.Statuses) {
 	s.statuses, s.Slow, s.Access, s.AccessWarnings = all, all.Slow(), all.Mode(), all.RuleWarnings()
 	s.GrantDelay = all.GrantDelay().Seconds()
 	s.RulesRequired = slices.ContainsFunc(all, func(seen server.Inspected) bool { return seen.RulesRequired })
+	s.assessMembers()
 }
 
 func (s clusterStatus) accessNotes() (notes []string) {

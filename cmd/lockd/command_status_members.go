@@ -22,6 +22,7 @@ type otherMember struct {
 	Learner bool    `json:"learner,omitempty"`
 	Silent  *bool   `json:"silent,omitempty"` // nil: no leader tells
 	Lag     *number `json:"lag,omitempty"`
+	Release string  `json:"release,omitempty"`
 }
 
 // awaitSpare returns the status as soon as it passes the check, or when the wait is over.
@@ -35,10 +36,10 @@ func (f *serverFlags) awaitSpare(wait time.Duration, check *spareCheck) (cluster
 	defer reached.Close()
 	for end := time.Now().Add(wait); ; {
 		found := f.status(ctx, reached)
+		asking, cancel := f.within(ctx)
+		found.useOverview(found.askOverview(asking, reached))
+		cancel()
 		if check.observe(found, time.Now()) || found.denial != nil || time.Now().After(end) {
-			asking, cancel := f.within(ctx)
-			found.addOverview(asking, reached)
-			cancel()
 			return found, nil
 		}
 		select {
@@ -49,8 +50,39 @@ func (f *serverFlags) awaitSpare(wait time.Duration, check *spareCheck) (cluster
 	}
 }
 
+// assessMembers adds what the members tell about themselves to what the leader knows of them.
+func (s *clusterStatus) assessMembers() {
+	s.Problems, s.Warnings = nil, s.statuses.Warnings()
+	for _, seen := range s.statuses {
+		id := number(seen.Node.ID)
+		for _, p := range seen.Problems {
+			s.Problems = append(s.Problems, memberProblem{id, p.Check, p.Detail})
+		}
+		if at := slices.IndexFunc(s.Others, func(o otherMember) bool { return o.Member == id }); at >= 0 {
+			s.Others[at].Release = seen.Release
+		}
+	}
+	if len(s.unchecked) > 0 {
+		s.Warnings = append(s.Warnings, overview.Listed(s.unchecked)+
+			": no status, so the self-checks there are unknown; name all members in --endpoints to see why")
+	}
+	if s.Spare != nil {
+		s.Spare = new(max(0, s.leaderView.spare(s.leaderView.voters(), s.unreliable()...)))
+	}
+}
+
+// unreliable returns the members that do not count towards a spare voter, however well the leader hears them.
+func (s clusterStatus) unreliable() []raft.ID {
+	ids := slices.Concat(s.statuses.WithoutData(), s.statuses.NotServing(), s.unchecked)
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
 func (s clusterStatus) whyNoSpare() string {
 	switch {
+	case s.Spare != nil && len(s.unreliable()) > 0 && s.leaderView.spare(s.leaderView.voters()) > 0:
+		return overview.Listed(s.unreliable()) + " can't be relied on, as the warnings say. Repair that first, one " +
+			"member at a time and without this check: the majority lasts while one voter is stopped"
 	case s.Spare != nil:
 		return "the cluster would stop if one more voter did"
 	case s.leaderError != nil:
@@ -120,5 +152,5 @@ func (o otherMember) cells(leader number) []any {
 	if o.Lag != nil {
 		lag = *o.Lag
 	}
-	return []any{"-", o.Member, role, "-", "-", "-", lag, "-", "-", "-", "-"}
+	return []any{"-", o.Member, role, "-", "-", "-", lag, dash(o.Release), "-", "-", "-", "-"}
 }

@@ -24,7 +24,7 @@ type spareCheck struct {
 func newSpareCheck(flags *pflag.FlagSet) *spareCheck {
 	c := &spareCheck{}
 	flags.Uint64Var(&c.rolloutFrom, "rollout-from", 0,
-		"with --await-spare: count only the voters up to this `ID`, and need no spare one if the highest is down")
+		"with --await-spare: count only the voters up to this `ID`, and need no spare one if the highest is down; voters that can't serve count too")
 	flags.Var(&c.steady, "spare-for", "with --await-spare: the spare voter must last this long")
 	return c
 }
@@ -33,7 +33,7 @@ func newSpareCheck(flags *pflag.FlagSet) *spareCheck {
 func (c *spareCheck) observe(s clusterStatus, now time.Time) bool {
 	spare, stuck := s.hasSpare(), false
 	if c.rolloutFrom != 0 && s.Spare != nil {
-		spare, stuck = s.leaderView.beforeRollout(raft.ID(c.rolloutFrom))
+		spare, stuck = s.leaderView.beforeRollout(raft.ID(c.rolloutFrom), s.statuses.WithoutData())
 	}
 	if !spare {
 		c.since = time.Time{}
@@ -54,8 +54,11 @@ func (c *spareCheck) whyFailed(s clusterStatus) string {
 // beforeRollout judges a rollout that removes the voters above first, and restarts the others from the highest ID down.
 // spare says that these have a spare voter. stuck says that they need none: the highest is down already, and the
 // rollout stops no other until that one is back. A removal always needs a spare voter, as in memberChange.shrink.
-func (v memberView) beforeRollout(first raft.ID) (spare, stuck bool) {
+//
+// A voter without its data counts as down. One that only can't serve does not, because a rollback may be its cure.
+func (v memberView) beforeRollout(first raft.ID, withoutData []raft.ID) (spare, stuck bool) {
 	kept := slices.DeleteFunc(v.voters(), func(id raft.ID) bool { return id > first })
-	stuck = slices.Equal(kept, v.voters()) && v.spare(kept) >= 0 && v.health(slices.Max(kept)) == overview.Silent
-	return v.spare(kept) > 0, stuck
+	isDown := func(id raft.ID) bool { return v.health(id) == overview.Silent || slices.Contains(withoutData, id) }
+	count := v.spare(kept, withoutData...)
+	return count > 0, slices.Equal(kept, v.voters()) && count >= 0 && isDown(slices.Max(kept))
 }

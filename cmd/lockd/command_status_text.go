@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,11 +13,14 @@ import (
 func (s clusterStatus) text(table io.Writer) {
 	row(table, s.summary())
 	row(table)
-	row(table, "ENDPOINT", "MEMBER", "ROLE", "TERM", "COMMIT", "APPLIED", "LAG", "VERSION", "SUPPORTS", "DISK", "LINKS")
+	row(table, "ENDPOINT", "MEMBER", "ROLE", "TERM", "COMMIT", "APPLIED", "LAG", "RELEASE", "VERSION", "SUPPORTS", "DISK", "LINKS")
 	for _, cells := range s.rows() {
 		row(table, cells...)
 	}
-	paragraphs := s.statuses.Warnings()
+	var paragraphs []string
+	for _, warning := range s.Warnings {
+		paragraphs = append(paragraphs, "warning: "+warning)
+	}
 	if notes := s.accessNotes(); len(notes) > 0 {
 		paragraphs = append(paragraphs, strings.Join(notes, "\n"))
 	}
@@ -86,11 +90,11 @@ func (n nodeRow) cells() []any {
 	case n.Error != "":
 		return []any{n.Endpoint, "-", "unreachable: " + n.Error}
 	}
-	lag := "unknown"
+	lag, release := "unknown", cmp.Or(n.Release, "<0.5.0")
 	if n.Lag != nil {
 		lag = fmt.Sprint(*n.Lag)
 	}
-	return []any{n.Endpoint, n.Member, n.Role, n.Term, n.Commit, n.Applied, lag, n.Version, n.Supports, n.Disk, describeLinks(n.Links)}
+	return []any{n.Endpoint, n.Member, n.Role, n.Term, n.Commit, n.Applied, lag, release, n.Version, n.Supports, n.Disk, describeLinks(n.Links)}
 }
 
 func counted[N int | number](count N, noun string) string {

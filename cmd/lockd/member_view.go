@@ -91,7 +91,9 @@ func (v memberView) down(members []raft.ID) (ids []raft.ID) {
 	return ids
 }
 
-func (v memberView) spare(voters []raft.ID) int { return overview.Spare(voters, v.Inspected) }
+func (v memberView) spare(voters []raft.ID, excluded ...raft.ID) int {
+	return overview.Spare(voters, v.Inspected, excluded...)
+}
 
 // spareWarning returns the warning for a change of the voters that leaves no spare one, and "" for any other change.
 func (v memberView) spareWarning(change raft.Change) string {

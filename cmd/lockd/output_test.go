@@ -95,21 +95,23 @@ func TestTheStatusNamesLeaderLagsAndUnreachableMembers(t *testing.T) {
 	status := summarize([]string{"a:1", "b:1", "c:1"}, []inspection{inspected(1, raft.Follower, 5), leader, {err: errors.New("refused")}})
 	requirePrinted(t, func(p *printer) error { return p.print(status, status.text) }, `member 2 leads at b:1 in term 5; 3 members, 4 sessions, 3 locks, 2 waiters, 11 grants; version 1
 
-ENDPOINT  MEMBER  ROLE      TERM  COMMIT  APPLIED  LAG      VERSION  SUPPORTS  DISK     LINKS
-a:1       1       follower  5     10      9        1        1        2         unknown  unknown
-b:1       2       leader    5     10      9        0        1        2         unknown  unknown
--         3       silent    -     -       -        unknown  -        -         -        -
+ENDPOINT  MEMBER  ROLE      TERM  COMMIT  APPLIED  LAG      RELEASE  VERSION  SUPPORTS  DISK     LINKS
+a:1       1       follower  5     10      9        1        <0.5.0   1        2         unknown  unknown
+b:1       2       leader    5     10      9        0        <0.5.0   1        2         unknown  unknown
+-         3       silent    -     -       -        unknown  -        -        -         -        -
 c:1       -       unreachable: refused
 
-member 3 can't be reached by member 2: c:2: refused
+warning: member 3 can't be reached by member 2: c:2: refused
 
-no other voter may fail or be restarted now: the cluster would stop
+warning: no other voter may fail or be restarted now: the cluster would stop
 
 access rules: none; the cluster serves whoever may connect
 `, `{"leader":"2","leader_address":"b:1","term":"5","members":3,"sessions":4,"locks":3,"waiters":2,"grants":"11","version":1,"spare":0,"nodes":[`+
 		`{"endpoint":"a:1","member":"1","role":"follower","term":"5","commit":"10","applied":"9","lag":"1","version":1,"supports":2,"access":"none"},`+
 		`{"endpoint":"b:1","member":"2","role":"leader","term":"5","commit":"10","applied":"9","lag":"0","version":1,"supports":2,"unreached":[{"member":"3","address":"c:2","cause":"c:2: refused"}],"access":"none"},`+
-		`{"endpoint":"c:1","error":"refused"}],"others":[{"member":"3","silent":true}],"access":"none","rules_required":false}`)
+		`{"endpoint":"c:1","error":"refused"}],"others":[{"member":"3","silent":true}],`+
+		`"warnings":["member 3 can't be reached by member 2: c:2: refused","no other voter may fail or be restarted now: the cluster would stop"],`+
+		`"access":"none","rules_required":false}`)
 }
 
 func TestTheStatusTellsOfSlowDisksAndLinks(t *testing.T) {
@@ -128,7 +130,7 @@ func TestTheStatusTellsOfSlowDisksAndLinks(t *testing.T) {
 	require.Contains(t, status.Slow[1], "disk of member 2: a record takes 210ms", "as it says itself")
 	require.Contains(t, status.Slow[2], "disk of member 3: a record takes 35ms", "as others say who was not asked")
 	for _, line := range status.Slow {
-		require.Contains(t, text, "\n"+line+"\n")
+		require.Contains(t, text, line+"\n")
 	}
 	require.Contains(t, printed(t, "json", func(p *printer) error { return p.print(status, status.text) }),
 		`"disk":"0.004200s","links":[{"member":"2","round_trip":"0.400000s"},{"member":"3","round_trip":"0.000830s"},{"member":"4"}],"election_timeout":"0.300000s","access":"none"}`)

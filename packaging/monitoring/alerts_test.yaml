@@ -491,3 +491,25 @@ tests:
               summary: "a has dropped log lines"
               runbook: docs/runbook.md#lockdloglinesdropped
       - {alertname: LockdLogLinesDropped, eval_time: 13m}
+
+  - name: lost data alerts at once, and a configuration only if nobody corrects it
+    interval: 1m
+    input_series:
+      - {series: 'lockd_self_check_failing{job="lockd", instance="a", check="data"}', values: 1x9}
+      - {series: 'lockd_self_check_failing{job="lockd", instance="b", check="configuration"}', values: 1x9}
+    alert_rule_test:
+      - alertname: LockdDataGone
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {job: lockd, instance: a, check: data, severity: critical}
+            exp_annotations:
+              summary: "a has lost its files: don't restart it before you have read the runbook"
+              runbook: docs/runbook.md#lockddatagone
+      - {alertname: LockdSelfCheckFailing, eval_time: 4m}
+      - alertname: LockdSelfCheckFailing
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {job: lockd, instance: b, check: configuration, severity: warning}
+            exp_annotations:
+              summary: "b fails the check of its configuration"
+              runbook: docs/runbook.md#lockdselfcheckfailing

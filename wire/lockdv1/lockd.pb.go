@@ -5539,7 +5539,11 @@ type StatusResponse struct {
 	// This member can't use its present rules file, so older rules are in force. Its log says why.
 	RulesStale bool `protobuf:"varint,37,opt,name=rules_stale,json=rulesStale,proto3" json:"rules_stale,omitempty"`
 	// How long a recovered cluster still grants no lock, as far as this member has applied the log. Absent: no delay runs.
-	GrantDelay    *durationpb.Duration `protobuf:"bytes,38,opt,name=grant_delay,json=grantDelay,proto3" json:"grant_delay,omitempty"`
+	GrantDelay *durationpb.Duration `protobuf:"bytes,38,opt,name=grant_delay,json=grantDelay,proto3" json:"grant_delay,omitempty"`
+	// The release of this member's binary, such as "0.5.0". Empty: 0.4.0 or earlier, which reports no problems.
+	Release string `protobuf:"bytes,39,opt,name=release,proto3" json:"release,omitempty"`
+	// What this member's self-checks have found.
+	Problems      []*Problem `protobuf:"bytes,40,rep,name=problems,proto3" json:"problems,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5840,6 +5844,75 @@ func (x *StatusResponse) GetGrantDelay() *durationpb.Duration {
 	return nil
 }
 
+func (x *StatusResponse) GetRelease() string {
+	if x != nil {
+		return x.Release
+	}
+	return ""
+}
+
+func (x *StatusResponse) GetProblems() []*Problem {
+	if x != nil {
+		return x.Problems
+	}
+	return nil
+}
+
+// Problem is a reason why a member might not start again, or can't serve every client.
+type Problem struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// "data", "keys", "storage", "configuration" or "certificates". Later releases may add others.
+	Check string `protobuf:"bytes,1,opt,name=check,proto3" json:"check,omitempty"`
+	// For people: what is wrong, and what to do.
+	Detail        string `protobuf:"bytes,2,opt,name=detail,proto3" json:"detail,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Problem) Reset() {
+	*x = Problem{}
+	mi := &file_lockd_v1_lockd_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Problem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Problem) ProtoMessage() {}
+
+func (x *Problem) ProtoReflect() protoreflect.Message {
+	mi := &file_lockd_v1_lockd_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Problem.ProtoReflect.Descriptor instead.
+func (*Problem) Descriptor() ([]byte, []int) {
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *Problem) GetCheck() string {
+	if x != nil {
+		return x.Check
+	}
+	return ""
+}
+
+func (x *Problem) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
 // Link is what a member knows of the way to another one, and of that one's disk.
 type Link struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -5854,7 +5927,7 @@ type Link struct {
 
 func (x *Link) Reset() {
 	*x = Link{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[53]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5866,7 +5939,7 @@ func (x *Link) String() string {
 func (*Link) ProtoMessage() {}
 
 func (x *Link) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[53]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5879,7 +5952,7 @@ func (x *Link) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Link.ProtoReflect.Descriptor instead.
 func (*Link) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{53}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Link) GetMember() uint64 {
@@ -5916,7 +5989,7 @@ type Unreached struct {
 
 func (x *Unreached) Reset() {
 	*x = Unreached{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[54]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5928,7 +6001,7 @@ func (x *Unreached) String() string {
 func (*Unreached) ProtoMessage() {}
 
 func (x *Unreached) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[54]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5941,7 +6014,7 @@ func (x *Unreached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unreached.ProtoReflect.Descriptor instead.
 func (*Unreached) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{54}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Unreached) GetMember() uint64 {
@@ -5979,7 +6052,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[55]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5991,7 +6064,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[55]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6004,7 +6077,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{55}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Member) GetId() uint64 {
@@ -6047,7 +6120,7 @@ type Counts struct {
 
 func (x *Counts) Reset() {
 	*x = Counts{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[56]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6059,7 +6132,7 @@ func (x *Counts) String() string {
 func (*Counts) ProtoMessage() {}
 
 func (x *Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[56]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6072,7 +6145,7 @@ func (x *Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counts.ProtoReflect.Descriptor instead.
 func (*Counts) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{56}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Counts) GetSessions() uint32 {
@@ -6162,7 +6235,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[57]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6174,7 +6247,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[57]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6187,7 +6260,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{57}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Progress) GetMember() uint64 {
@@ -6256,7 +6329,7 @@ type TransferLeaderRequest struct {
 
 func (x *TransferLeaderRequest) Reset() {
 	*x = TransferLeaderRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[58]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6268,7 +6341,7 @@ func (x *TransferLeaderRequest) String() string {
 func (*TransferLeaderRequest) ProtoMessage() {}
 
 func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[58]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6281,7 +6354,7 @@ func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{58}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *TransferLeaderRequest) GetTo() uint64 {
@@ -6301,7 +6374,7 @@ type TransferLeaderResponse struct {
 
 func (x *TransferLeaderResponse) Reset() {
 	*x = TransferLeaderResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[59]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6313,7 +6386,7 @@ func (x *TransferLeaderResponse) String() string {
 func (*TransferLeaderResponse) ProtoMessage() {}
 
 func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[59]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6326,7 +6399,7 @@ func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{59}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *TransferLeaderResponse) GetLeader() uint64 {
@@ -6350,7 +6423,7 @@ type ChangeMembersRequest struct {
 
 func (x *ChangeMembersRequest) Reset() {
 	*x = ChangeMembersRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[60]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6362,7 +6435,7 @@ func (x *ChangeMembersRequest) String() string {
 func (*ChangeMembersRequest) ProtoMessage() {}
 
 func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[60]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6375,7 +6448,7 @@ func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersRequest.ProtoReflect.Descriptor instead.
 func (*ChangeMembersRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{60}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ChangeMembersRequest) GetAdd() []*Member {
@@ -6410,7 +6483,7 @@ type ChangeMembersResponse struct {
 
 func (x *ChangeMembersResponse) Reset() {
 	*x = ChangeMembersResponse{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[61]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6422,7 +6495,7 @@ func (x *ChangeMembersResponse) String() string {
 func (*ChangeMembersResponse) ProtoMessage() {}
 
 func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[61]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6435,7 +6508,7 @@ func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersResponse.ProtoReflect.Descriptor instead.
 func (*ChangeMembersResponse) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{61}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ChangeMembersResponse) GetMembers() []*Member {
@@ -6460,7 +6533,7 @@ type SaveSnapshotRequest struct {
 
 func (x *SaveSnapshotRequest) Reset() {
 	*x = SaveSnapshotRequest{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[62]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6472,7 +6545,7 @@ func (x *SaveSnapshotRequest) String() string {
 func (*SaveSnapshotRequest) ProtoMessage() {}
 
 func (x *SaveSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[62]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6485,7 +6558,7 @@ func (x *SaveSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SaveSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{62}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{63}
 }
 
 // SnapshotChunk is a part of a snapshot. Index, term, time, members, former, learners and total are the same
@@ -6511,7 +6584,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_lockd_v1_lockd_proto_msgTypes[63]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6523,7 +6596,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_lockd_v1_lockd_proto_msgTypes[63]
+	mi := &file_lockd_v1_lockd_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6536,7 +6609,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{63}
+	return file_lockd_v1_lockd_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -7094,7 +7167,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x04held\x18\x05 \x01(\rR\x04held\x12\x18\n" +
 	"\awaiting\x18\x06 \x01(\rR\awaiting\x12\x1a\n" +
 	"\bidentity\x18\a \x01(\tR\bidentity\"\x0f\n" +
-	"\rStatusRequest\"\xb8\v\n" +
+	"\rStatusRequest\"\x81\f\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x121\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x1d.lockd.v1.StatusResponse.RoleR\x04role\x12\x12\n" +
@@ -7139,14 +7212,19 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\vrules_stale\x18% \x01(\bR\n" +
 	"rulesStale\x12:\n" +
 	"\vgrant_delay\x18& \x01(\v2\x19.google.protobuf.DurationR\n" +
-	"grantDelay\"S\n" +
+	"grantDelay\x12\x18\n" +
+	"\arelease\x18' \x01(\tR\arelease\x12-\n" +
+	"\bproblems\x18( \x03(\v2\x11.lockd.v1.ProblemR\bproblems\"S\n" +
 	"\x04Role\x12\x0f\n" +
 	"\vUNSPECIFIED\x10\x00\x12\f\n" +
 	"\bFOLLOWER\x10\x01\x12\x11\n" +
 	"\rPRE_CANDIDATE\x10\x02\x12\r\n" +
 	"\tCANDIDATE\x10\x03\x12\n" +
 	"\n" +
-	"\x06LEADER\x10\x04\"\x87\x01\n" +
+	"\x06LEADER\x10\x04\"7\n" +
+	"\aProblem\x12\x14\n" +
+	"\x05check\x18\x01 \x01(\tR\x05check\x12\x16\n" +
+	"\x06detail\x18\x02 \x01(\tR\x06detail\"\x87\x01\n" +
 	"\x04Link\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\x04R\x06member\x128\n" +
 	"\n" +
@@ -7250,7 +7328,7 @@ func file_lockd_v1_lockd_proto_rawDescGZIP() []byte {
 }
 
 var file_lockd_v1_lockd_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_lockd_v1_lockd_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
+var file_lockd_v1_lockd_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_lockd_v1_lockd_proto_goTypes = []any{
 	(HoldResponse_State)(0),        // 0: lockd.v1.HoldResponse.State
 	(TicketRequest_Action)(0),      // 1: lockd.v1.TicketRequest.Action
@@ -7312,45 +7390,46 @@ var file_lockd_v1_lockd_proto_goTypes = []any{
 	(*Session)(nil),                // 57: lockd.v1.Session
 	(*StatusRequest)(nil),          // 58: lockd.v1.StatusRequest
 	(*StatusResponse)(nil),         // 59: lockd.v1.StatusResponse
-	(*Link)(nil),                   // 60: lockd.v1.Link
-	(*Unreached)(nil),              // 61: lockd.v1.Unreached
-	(*Member)(nil),                 // 62: lockd.v1.Member
-	(*Counts)(nil),                 // 63: lockd.v1.Counts
-	(*Progress)(nil),               // 64: lockd.v1.Progress
-	(*TransferLeaderRequest)(nil),  // 65: lockd.v1.TransferLeaderRequest
-	(*TransferLeaderResponse)(nil), // 66: lockd.v1.TransferLeaderResponse
-	(*ChangeMembersRequest)(nil),   // 67: lockd.v1.ChangeMembersRequest
-	(*ChangeMembersResponse)(nil),  // 68: lockd.v1.ChangeMembersResponse
-	(*SaveSnapshotRequest)(nil),    // 69: lockd.v1.SaveSnapshotRequest
-	(*SnapshotChunk)(nil),          // 70: lockd.v1.SnapshotChunk
-	(*durationpb.Duration)(nil),    // 71: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),  // 72: google.protobuf.Timestamp
+	(*Problem)(nil),                // 60: lockd.v1.Problem
+	(*Link)(nil),                   // 61: lockd.v1.Link
+	(*Unreached)(nil),              // 62: lockd.v1.Unreached
+	(*Member)(nil),                 // 63: lockd.v1.Member
+	(*Counts)(nil),                 // 64: lockd.v1.Counts
+	(*Progress)(nil),               // 65: lockd.v1.Progress
+	(*TransferLeaderRequest)(nil),  // 66: lockd.v1.TransferLeaderRequest
+	(*TransferLeaderResponse)(nil), // 67: lockd.v1.TransferLeaderResponse
+	(*ChangeMembersRequest)(nil),   // 68: lockd.v1.ChangeMembersRequest
+	(*ChangeMembersResponse)(nil),  // 69: lockd.v1.ChangeMembersResponse
+	(*SaveSnapshotRequest)(nil),    // 70: lockd.v1.SaveSnapshotRequest
+	(*SnapshotChunk)(nil),          // 71: lockd.v1.SnapshotChunk
+	(*durationpb.Duration)(nil),    // 72: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),  // 73: google.protobuf.Timestamp
 }
 var file_lockd_v1_lockd_proto_depIdxs = []int32{
-	71,  // 0: lockd.v1.AcquireStrictRequest.wait:type_name -> google.protobuf.Duration
-	71,  // 1: lockd.v1.AcquireStrictRequest.at_least:type_name -> google.protobuf.Duration
-	71,  // 2: lockd.v1.AcquireStrictRequest.at_most:type_name -> google.protobuf.Duration
-	71,  // 3: lockd.v1.AcquireStrictRequest.wait_limit:type_name -> google.protobuf.Duration
-	71,  // 4: lockd.v1.RevokeResponse.left:type_name -> google.protobuf.Duration
-	71,  // 5: lockd.v1.Revocation.at_most:type_name -> google.protobuf.Duration
+	72,  // 0: lockd.v1.AcquireStrictRequest.wait:type_name -> google.protobuf.Duration
+	72,  // 1: lockd.v1.AcquireStrictRequest.at_least:type_name -> google.protobuf.Duration
+	72,  // 2: lockd.v1.AcquireStrictRequest.at_most:type_name -> google.protobuf.Duration
+	72,  // 3: lockd.v1.AcquireStrictRequest.wait_limit:type_name -> google.protobuf.Duration
+	72,  // 4: lockd.v1.RevokeResponse.left:type_name -> google.protobuf.Duration
+	72,  // 5: lockd.v1.Revocation.at_most:type_name -> google.protobuf.Duration
 	16,  // 6: lockd.v1.OverviewResponse.members:type_name -> lockd.v1.MemberOverview
 	17,  // 7: lockd.v1.OverviewResponse.identities:type_name -> lockd.v1.IdentityUsage
 	59,  // 8: lockd.v1.MemberOverview.status:type_name -> lockd.v1.StatusResponse
-	72,  // 9: lockd.v1.IdentityUsage.expires_at:type_name -> google.protobuf.Timestamp
+	73,  // 9: lockd.v1.IdentityUsage.expires_at:type_name -> google.protobuf.Timestamp
 	20,  // 10: lockd.v1.HistoryResponse.grants:type_name -> lockd.v1.Grant
-	72,  // 11: lockd.v1.HistoryResponse.complete_after:type_name -> google.protobuf.Timestamp
-	72,  // 12: lockd.v1.Grant.granted_at:type_name -> google.protobuf.Timestamp
-	71,  // 13: lockd.v1.Grant.duration:type_name -> google.protobuf.Duration
+	73,  // 11: lockd.v1.HistoryResponse.complete_after:type_name -> google.protobuf.Timestamp
+	73,  // 12: lockd.v1.Grant.granted_at:type_name -> google.protobuf.Timestamp
+	72,  // 13: lockd.v1.Grant.duration:type_name -> google.protobuf.Duration
 	10,  // 14: lockd.v1.Grant.revocation:type_name -> lockd.v1.Revocation
-	72,  // 15: lockd.v1.Grant.ended_at:type_name -> google.protobuf.Timestamp
-	71,  // 16: lockd.v1.Grant.waited:type_name -> google.protobuf.Duration
+	73,  // 15: lockd.v1.Grant.ended_at:type_name -> google.protobuf.Timestamp
+	72,  // 16: lockd.v1.Grant.waited:type_name -> google.protobuf.Duration
 	23,  // 17: lockd.v1.WatchResponse.events:type_name -> lockd.v1.Event
-	72,  // 18: lockd.v1.Event.at:type_name -> google.protobuf.Timestamp
-	72,  // 19: lockd.v1.Event.granted_at:type_name -> google.protobuf.Timestamp
-	71,  // 20: lockd.v1.Event.duration:type_name -> google.protobuf.Duration
-	71,  // 21: lockd.v1.Event.left:type_name -> google.protobuf.Duration
+	73,  // 18: lockd.v1.Event.at:type_name -> google.protobuf.Timestamp
+	73,  // 19: lockd.v1.Event.granted_at:type_name -> google.protobuf.Timestamp
+	72,  // 20: lockd.v1.Event.duration:type_name -> google.protobuf.Duration
+	72,  // 21: lockd.v1.Event.left:type_name -> google.protobuf.Duration
 	10,  // 22: lockd.v1.Event.revocation:type_name -> lockd.v1.Revocation
-	71,  // 23: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
+	72,  // 23: lockd.v1.HoldRequest.ttl:type_name -> google.protobuf.Duration
 	0,   // 24: lockd.v1.HoldResponse.state:type_name -> lockd.v1.HoldResponse.State
 	10,  // 25: lockd.v1.HoldResponse.revocation:type_name -> lockd.v1.Revocation
 	30,  // 26: lockd.v1.HoldBatchRequest.tickets:type_name -> lockd.v1.TicketRequest
@@ -7370,8 +7449,8 @@ var file_lockd_v1_lockd_proto_depIdxs = []int32{
 	51,  // 40: lockd.v1.Call.list:type_name -> lockd.v1.ListRequest
 	53,  // 41: lockd.v1.Call.list_sessions:type_name -> lockd.v1.ListSessionsRequest
 	58,  // 42: lockd.v1.Call.status:type_name -> lockd.v1.StatusRequest
-	65,  // 43: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
-	67,  // 44: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
+	66,  // 43: lockd.v1.Call.transfer_leader:type_name -> lockd.v1.TransferLeaderRequest
+	68,  // 44: lockd.v1.Call.change_members:type_name -> lockd.v1.ChangeMembersRequest
 	40,  // 45: lockd.v1.Call.acquire_at_least:type_name -> lockd.v1.AcquireRequest
 	26,  // 46: lockd.v1.Call.hold:type_name -> lockd.v1.HoldRequest
 	27,  // 47: lockd.v1.Call.unhold:type_name -> lockd.v1.UnholdRequest
@@ -7389,8 +7468,8 @@ var file_lockd_v1_lockd_proto_depIdxs = []int32{
 	52,  // 59: lockd.v1.Reply.list:type_name -> lockd.v1.ListResponse
 	54,  // 60: lockd.v1.Reply.list_sessions:type_name -> lockd.v1.ListSessionsResponse
 	59,  // 61: lockd.v1.Reply.status:type_name -> lockd.v1.StatusResponse
-	66,  // 62: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
-	68,  // 63: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
+	67,  // 62: lockd.v1.Reply.transfer_leader:type_name -> lockd.v1.TransferLeaderResponse
+	69,  // 63: lockd.v1.Reply.change_members:type_name -> lockd.v1.ChangeMembersResponse
 	28,  // 64: lockd.v1.Reply.hold:type_name -> lockd.v1.HoldResponse
 	25,  // 65: lockd.v1.Reply.init:type_name -> lockd.v1.InitResponse
 	31,  // 66: lockd.v1.Reply.hold_batch:type_name -> lockd.v1.HoldBatchResponse
@@ -7398,11 +7477,11 @@ var file_lockd_v1_lockd_proto_depIdxs = []int32{
 	19,  // 68: lockd.v1.Reply.history:type_name -> lockd.v1.HistoryResponse
 	13,  // 69: lockd.v1.Reply.who_am_i:type_name -> lockd.v1.WhoAmIResponse
 	45,  // 70: lockd.v1.Reply.refusal:type_name -> lockd.v1.Refusal
-	71,  // 71: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
-	71,  // 72: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
-	71,  // 73: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
+	72,  // 71: lockd.v1.OpenSessionRequest.ttl:type_name -> google.protobuf.Duration
+	72,  // 72: lockd.v1.AcquireRequest.wait:type_name -> google.protobuf.Duration
+	72,  // 73: lockd.v1.AcquireRequest.at_least:type_name -> google.protobuf.Duration
 	3,   // 74: lockd.v1.Result.status:type_name -> lockd.v1.Result.Status
-	71,  // 75: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
+	72,  // 75: lockd.v1.Result.ttl:type_name -> google.protobuf.Duration
 	44,  // 76: lockd.v1.Result.notices:type_name -> lockd.v1.Notices
 	10,  // 77: lockd.v1.Notices.revocations:type_name -> lockd.v1.Revocation
 	4,   // 78: lockd.v1.Refusal.reason:type_name -> lockd.v1.Refusal.Reason
@@ -7411,99 +7490,100 @@ var file_lockd_v1_lockd_proto_depIdxs = []int32{
 	45,  // 81: lockd.v1.Failure.details:type_name -> lockd.v1.Refusal
 	55,  // 82: lockd.v1.ShowResponse.lock:type_name -> lockd.v1.Lock
 	56,  // 83: lockd.v1.ShowResponse.waiters:type_name -> lockd.v1.Waiter
-	71,  // 84: lockd.v1.ShowResponse.time:type_name -> google.protobuf.Duration
+	72,  // 84: lockd.v1.ShowResponse.time:type_name -> google.protobuf.Duration
 	55,  // 85: lockd.v1.ShowResponse.holders:type_name -> lockd.v1.Lock
 	55,  // 86: lockd.v1.ListResponse.locks:type_name -> lockd.v1.Lock
-	71,  // 87: lockd.v1.ListResponse.time:type_name -> google.protobuf.Duration
+	72,  // 87: lockd.v1.ListResponse.time:type_name -> google.protobuf.Duration
 	57,  // 88: lockd.v1.ListSessionsResponse.sessions:type_name -> lockd.v1.Session
-	71,  // 89: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
-	71,  // 90: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
-	72,  // 91: lockd.v1.Lock.granted_at:type_name -> google.protobuf.Timestamp
-	71,  // 92: lockd.v1.Lock.at_most:type_name -> google.protobuf.Duration
+	72,  // 89: lockd.v1.Lock.since:type_name -> google.protobuf.Duration
+	72,  // 90: lockd.v1.Lock.left:type_name -> google.protobuf.Duration
+	73,  // 91: lockd.v1.Lock.granted_at:type_name -> google.protobuf.Timestamp
+	72,  // 92: lockd.v1.Lock.at_most:type_name -> google.protobuf.Duration
 	10,  // 93: lockd.v1.Lock.revocation:type_name -> lockd.v1.Revocation
-	71,  // 94: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
-	71,  // 95: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
-	71,  // 96: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
-	71,  // 97: lockd.v1.Session.left:type_name -> google.protobuf.Duration
+	72,  // 94: lockd.v1.Waiter.since:type_name -> google.protobuf.Duration
+	72,  // 95: lockd.v1.Waiter.until:type_name -> google.protobuf.Duration
+	72,  // 96: lockd.v1.Session.ttl:type_name -> google.protobuf.Duration
+	72,  // 97: lockd.v1.Session.left:type_name -> google.protobuf.Duration
 	6,   // 98: lockd.v1.StatusResponse.role:type_name -> lockd.v1.StatusResponse.Role
-	62,  // 99: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
-	71,  // 100: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
-	63,  // 101: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
-	64,  // 102: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
-	62,  // 103: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
-	62,  // 104: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
-	61,  // 105: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
-	71,  // 106: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
-	71,  // 107: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
-	60,  // 108: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
-	71,  // 109: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
-	71,  // 110: lockd.v1.StatusResponse.grant_delay:type_name -> google.protobuf.Duration
-	71,  // 111: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
-	71,  // 112: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
-	62,  // 113: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
-	62,  // 114: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
-	62,  // 115: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
-	71,  // 116: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
-	62,  // 117: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
-	62,  // 118: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
-	62,  // 119: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
-	37,  // 120: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
-	38,  // 121: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
-	39,  // 122: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
-	40,  // 123: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
-	41,  // 124: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
-	42,  // 125: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
-	47,  // 126: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
-	49,  // 127: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
-	51,  // 128: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
-	53,  // 129: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
-	58,  // 130: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
-	65,  // 131: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
-	67,  // 132: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
-	69,  // 133: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
-	33,  // 134: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
-	26,  // 135: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
-	27,  // 136: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
-	24,  // 137: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
-	29,  // 138: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
-	7,   // 139: lockd.v1.Operations.AcquireStrict:input_type -> lockd.v1.AcquireStrictRequest
-	8,   // 140: lockd.v1.Operations.Revoke:input_type -> lockd.v1.RevokeRequest
-	18,  // 141: lockd.v1.Operations.History:input_type -> lockd.v1.HistoryRequest
-	21,  // 142: lockd.v1.Operations.Watch:input_type -> lockd.v1.WatchRequest
-	12,  // 143: lockd.v1.Operations.WhoAmI:input_type -> lockd.v1.WhoAmIRequest
-	14,  // 144: lockd.v1.Operations.Overview:input_type -> lockd.v1.OverviewRequest
-	11,  // 145: lockd.v1.Operations.DisableRules:input_type -> lockd.v1.DisableRulesRequest
-	43,  // 146: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
-	43,  // 147: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
-	43,  // 148: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
-	43,  // 149: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
-	43,  // 150: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
-	43,  // 151: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
-	48,  // 152: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
-	50,  // 153: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
-	52,  // 154: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
-	54,  // 155: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
-	59,  // 156: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
-	66,  // 157: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
-	68,  // 158: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
-	70,  // 159: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
-	35,  // 160: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
-	28,  // 161: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
-	28,  // 162: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
-	25,  // 163: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
-	31,  // 164: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
-	43,  // 165: lockd.v1.Operations.AcquireStrict:output_type -> lockd.v1.Result
-	9,   // 166: lockd.v1.Operations.Revoke:output_type -> lockd.v1.RevokeResponse
-	19,  // 167: lockd.v1.Operations.History:output_type -> lockd.v1.HistoryResponse
-	22,  // 168: lockd.v1.Operations.Watch:output_type -> lockd.v1.WatchResponse
-	13,  // 169: lockd.v1.Operations.WhoAmI:output_type -> lockd.v1.WhoAmIResponse
-	15,  // 170: lockd.v1.Operations.Overview:output_type -> lockd.v1.OverviewResponse
-	43,  // 171: lockd.v1.Operations.DisableRules:output_type -> lockd.v1.Result
-	146, // [146:172] is the sub-list for method output_type
-	120, // [120:146] is the sub-list for method input_type
-	120, // [120:120] is the sub-list for extension type_name
-	120, // [120:120] is the sub-list for extension extendee
-	0,   // [0:120] is the sub-list for field type_name
+	63,  // 99: lockd.v1.StatusResponse.members:type_name -> lockd.v1.Member
+	72,  // 100: lockd.v1.StatusResponse.time:type_name -> google.protobuf.Duration
+	64,  // 101: lockd.v1.StatusResponse.counts:type_name -> lockd.v1.Counts
+	65,  // 102: lockd.v1.StatusResponse.progress:type_name -> lockd.v1.Progress
+	63,  // 103: lockd.v1.StatusResponse.former:type_name -> lockd.v1.Member
+	63,  // 104: lockd.v1.StatusResponse.learners:type_name -> lockd.v1.Member
+	62,  // 105: lockd.v1.StatusResponse.unreached:type_name -> lockd.v1.Unreached
+	72,  // 106: lockd.v1.StatusResponse.election_timeout:type_name -> google.protobuf.Duration
+	72,  // 107: lockd.v1.StatusResponse.sync:type_name -> google.protobuf.Duration
+	61,  // 108: lockd.v1.StatusResponse.links:type_name -> lockd.v1.Link
+	72,  // 109: lockd.v1.StatusResponse.election_time:type_name -> google.protobuf.Duration
+	72,  // 110: lockd.v1.StatusResponse.grant_delay:type_name -> google.protobuf.Duration
+	60,  // 111: lockd.v1.StatusResponse.problems:type_name -> lockd.v1.Problem
+	72,  // 112: lockd.v1.Link.round_trip:type_name -> google.protobuf.Duration
+	72,  // 113: lockd.v1.Link.sync:type_name -> google.protobuf.Duration
+	63,  // 114: lockd.v1.ChangeMembersRequest.add:type_name -> lockd.v1.Member
+	63,  // 115: lockd.v1.ChangeMembersResponse.members:type_name -> lockd.v1.Member
+	63,  // 116: lockd.v1.ChangeMembersResponse.learners:type_name -> lockd.v1.Member
+	72,  // 117: lockd.v1.SnapshotChunk.time:type_name -> google.protobuf.Duration
+	63,  // 118: lockd.v1.SnapshotChunk.members:type_name -> lockd.v1.Member
+	63,  // 119: lockd.v1.SnapshotChunk.former:type_name -> lockd.v1.Member
+	63,  // 120: lockd.v1.SnapshotChunk.learners:type_name -> lockd.v1.Member
+	37,  // 121: lockd.v1.Lockd.OpenSession:input_type -> lockd.v1.OpenSessionRequest
+	38,  // 122: lockd.v1.Lockd.RenewSession:input_type -> lockd.v1.RenewSessionRequest
+	39,  // 123: lockd.v1.Lockd.CloseSession:input_type -> lockd.v1.CloseSessionRequest
+	40,  // 124: lockd.v1.Lockd.Acquire:input_type -> lockd.v1.AcquireRequest
+	41,  // 125: lockd.v1.Lockd.Release:input_type -> lockd.v1.ReleaseRequest
+	42,  // 126: lockd.v1.Lockd.Cancel:input_type -> lockd.v1.CancelRequest
+	47,  // 127: lockd.v1.Lockd.Check:input_type -> lockd.v1.CheckRequest
+	49,  // 128: lockd.v1.Lockd.Show:input_type -> lockd.v1.ShowRequest
+	51,  // 129: lockd.v1.Lockd.List:input_type -> lockd.v1.ListRequest
+	53,  // 130: lockd.v1.Lockd.ListSessions:input_type -> lockd.v1.ListSessionsRequest
+	58,  // 131: lockd.v1.Lockd.Status:input_type -> lockd.v1.StatusRequest
+	66,  // 132: lockd.v1.Lockd.TransferLeader:input_type -> lockd.v1.TransferLeaderRequest
+	68,  // 133: lockd.v1.Lockd.ChangeMembers:input_type -> lockd.v1.ChangeMembersRequest
+	70,  // 134: lockd.v1.Lockd.SaveSnapshot:input_type -> lockd.v1.SaveSnapshotRequest
+	33,  // 135: lockd.v1.Lockd.Connect:input_type -> lockd.v1.ClientFrame
+	26,  // 136: lockd.v1.Holds.Hold:input_type -> lockd.v1.HoldRequest
+	27,  // 137: lockd.v1.Holds.Unhold:input_type -> lockd.v1.UnholdRequest
+	24,  // 138: lockd.v1.Operations.Init:input_type -> lockd.v1.InitRequest
+	29,  // 139: lockd.v1.Operations.HoldBatch:input_type -> lockd.v1.HoldBatchRequest
+	7,   // 140: lockd.v1.Operations.AcquireStrict:input_type -> lockd.v1.AcquireStrictRequest
+	8,   // 141: lockd.v1.Operations.Revoke:input_type -> lockd.v1.RevokeRequest
+	18,  // 142: lockd.v1.Operations.History:input_type -> lockd.v1.HistoryRequest
+	21,  // 143: lockd.v1.Operations.Watch:input_type -> lockd.v1.WatchRequest
+	12,  // 144: lockd.v1.Operations.WhoAmI:input_type -> lockd.v1.WhoAmIRequest
+	14,  // 145: lockd.v1.Operations.Overview:input_type -> lockd.v1.OverviewRequest
+	11,  // 146: lockd.v1.Operations.DisableRules:input_type -> lockd.v1.DisableRulesRequest
+	43,  // 147: lockd.v1.Lockd.OpenSession:output_type -> lockd.v1.Result
+	43,  // 148: lockd.v1.Lockd.RenewSession:output_type -> lockd.v1.Result
+	43,  // 149: lockd.v1.Lockd.CloseSession:output_type -> lockd.v1.Result
+	43,  // 150: lockd.v1.Lockd.Acquire:output_type -> lockd.v1.Result
+	43,  // 151: lockd.v1.Lockd.Release:output_type -> lockd.v1.Result
+	43,  // 152: lockd.v1.Lockd.Cancel:output_type -> lockd.v1.Result
+	48,  // 153: lockd.v1.Lockd.Check:output_type -> lockd.v1.CheckResponse
+	50,  // 154: lockd.v1.Lockd.Show:output_type -> lockd.v1.ShowResponse
+	52,  // 155: lockd.v1.Lockd.List:output_type -> lockd.v1.ListResponse
+	54,  // 156: lockd.v1.Lockd.ListSessions:output_type -> lockd.v1.ListSessionsResponse
+	59,  // 157: lockd.v1.Lockd.Status:output_type -> lockd.v1.StatusResponse
+	67,  // 158: lockd.v1.Lockd.TransferLeader:output_type -> lockd.v1.TransferLeaderResponse
+	69,  // 159: lockd.v1.Lockd.ChangeMembers:output_type -> lockd.v1.ChangeMembersResponse
+	71,  // 160: lockd.v1.Lockd.SaveSnapshot:output_type -> lockd.v1.SnapshotChunk
+	35,  // 161: lockd.v1.Lockd.Connect:output_type -> lockd.v1.ServerFrame
+	28,  // 162: lockd.v1.Holds.Hold:output_type -> lockd.v1.HoldResponse
+	28,  // 163: lockd.v1.Holds.Unhold:output_type -> lockd.v1.HoldResponse
+	25,  // 164: lockd.v1.Operations.Init:output_type -> lockd.v1.InitResponse
+	31,  // 165: lockd.v1.Operations.HoldBatch:output_type -> lockd.v1.HoldBatchResponse
+	43,  // 166: lockd.v1.Operations.AcquireStrict:output_type -> lockd.v1.Result
+	9,   // 167: lockd.v1.Operations.Revoke:output_type -> lockd.v1.RevokeResponse
+	19,  // 168: lockd.v1.Operations.History:output_type -> lockd.v1.HistoryResponse
+	22,  // 169: lockd.v1.Operations.Watch:output_type -> lockd.v1.WatchResponse
+	13,  // 170: lockd.v1.Operations.WhoAmI:output_type -> lockd.v1.WhoAmIResponse
+	15,  // 171: lockd.v1.Operations.Overview:output_type -> lockd.v1.OverviewResponse
+	43,  // 172: lockd.v1.Operations.DisableRules:output_type -> lockd.v1.Result
+	147, // [147:173] is the sub-list for method output_type
+	121, // [121:147] is the sub-list for method input_type
+	121, // [121:121] is the sub-list for extension type_name
+	121, // [121:121] is the sub-list for extension extendee
+	0,   // [0:121] is the sub-list for field type_name
 }
 
 func init() { file_lockd_v1_lockd_proto_init() }
@@ -7570,7 +7650,7 @@ func file_lockd_v1_lockd_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lockd_v1_lockd_proto_rawDesc), len(file_lockd_v1_lockd_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   64,
+			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

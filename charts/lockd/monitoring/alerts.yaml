@@ -181,6 +181,23 @@ groups:
           summary: "{{ $labels.instance }}: {{ $labels.setting }} is about to expire"
           runbook: docs/runbook.md#lockdcertificateexpiring
 
+      - alert: LockdDataGone
+        expr: lockd_self_check_failing{job=~"lockd.*", check="data"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has lost its files: don't restart it before you have read the runbook"
+          runbook: docs/runbook.md#lockddatagone
+
+      - alert: LockdSelfCheckFailing
+        # The other checks have alerts of their own.
+        expr: lockd_self_check_failing{job=~"lockd.*", check!~"data|certificates"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} fails the check of its {{ $labels.check }}"
+          runbook: docs/runbook.md#lockdselfcheckfailing
+
       - alert: LockdAccessRulesStale
         expr: lockd_access_rules_stale{job=~"lockd.*"} == 1
         for: 2m

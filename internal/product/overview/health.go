@@ -45,8 +45,11 @@ func Voters(seen server.Inspected) (ids []raft.ID) {
 	return ids
 }
 
-// Spare returns how many more of these voters may fail. It is negative if no majority of them is healthy.
-func Spare(voters []raft.ID, seen server.Inspected) int {
-	healthy := slices.DeleteFunc(slices.Clone(voters), func(id raft.ID) bool { return HealthOf(id, seen) != Healthy })
+// Spare returns how many more of these voters may fail. It is negative if no majority of them is healthy. The
+// excluded ones count as failed.
+func Spare(voters []raft.ID, seen server.Inspected, excluded ...raft.ID) int {
+	healthy := slices.DeleteFunc(slices.Clone(voters), func(id raft.ID) bool {
+		return HealthOf(id, seen) != Healthy || slices.Contains(excluded, id)
+	})
 	return len(healthy) - (len(voters)/2 + 1)
 }
