@@ -9,7 +9,7 @@ test: ## run the tests of the root module; they need only Go
 lint: ## check the format, and run the linters
 	.ci/run lint scripts
 
-generate: ## regenerate the tables in docs/reference and the code of the protocol; the latter needs protoc
+generate: ## regenerate the tables in docs and the code of the protocol; the latter needs protoc
 	go generate ./...
 
 ci: ## run the gate, or LANES="NAME ...", LANES="changed main" or LANES=all

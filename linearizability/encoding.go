@@ -11,7 +11,7 @@ import (
 )
 
 // headerLine is the first line of a history in a file. The file consists of lines of JSON: the header, then one line
-// for each call and each answer in the order of the events. docs/reference/history.md describes the fields.
+// for each call and each answer in the order of the events. docs/chaos/history.md describes the fields.
 type headerLine struct {
 	History string `json:"history"`
 	Version int    `json:"version"`

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// File is a file with a history, or with the part of one that some clients wrote. docs/reference/history.md has the
+// File is a file with a history, or with the part of one that some clients wrote. docs/chaos/history.md has the
 // format.
 type File struct {
 	Name    string // for messages about a history of several files
@@ -29,7 +29,7 @@ func (f *File) prefix() string {
 	return ""
 }
 
-// Decode reads a history in the format of docs/reference/history.md, which Encode writes. An error names the line.
+// Decode reads a history in the format of docs/chaos/history.md, which Encode writes. An error names the line.
 // Blank lines and a byte-order mark are ignored.
 func Decode(in io.Reader) (*History, error) {
 	h, err := Load(0, &File{Content: in})

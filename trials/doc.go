@@ -38,7 +38,7 @@
 //
 // # Clients in other languages
 //
-// With a Driver, each client is a process that speaks docs/reference/driver.md (driver.go). A goroutine tells it what
+// With a Driver, each client is a process that speaks docs/chaos/driver.md (driver.go). A goroutine tells it what
 // to do, uses the resource in its name, and judges what it believes (driver_worker.go). Its calls are recorded by a
 // proxy before each member (history_tickets.go). Since there are few clients, faults wait until theirs holds a lock
 // (driver_hits.go). ClientRules (trial_rules.go) brings such a client into one situation for each rule, and for each

@@ -8,7 +8,7 @@ import (
 	"lockd/internal/harness/driver"
 )
 
-// DriverError says that a driver has ended, is silent, or does not speak docs/reference/driver.md.
+// DriverError says that a driver has ended, is silent, or does not speak docs/chaos/driver.md.
 type DriverError = driver.Error
 
 // startDriver runs a shell command, which finds the members at these HTTP addresses. The variables are added to its

@@ -33,7 +33,7 @@ type Trial struct {
 	Binary   string   // of lockd
 	Folder   string   // for data and logs
 	Crew     []string // the command line of a process that calls RunClients
-	// Driver is a shell command that speaks docs/reference/driver.md. If it is set, each client is a process of it, and
+	// Driver is a shell command that speaks docs/chaos/driver.md. If it is set, each client is a process of it, and
 	// Crew is not used. The schedule may then have MaxDrivers clients at most.
 	Driver string
 	// Unguarded takes the guard away from the resource, and lets no client check that it still holds its lock.

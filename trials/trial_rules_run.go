@@ -27,7 +27,7 @@ type RuleResult struct {
 
 // ClientRules tries a client against the rules and the scenarios of docs/reference/clients.md, each in a situation made
 // for it. Those that the driver or the servers can't take part in have no result. The shell command starts a driver.
-// The error is a *DriverError if that does not keep to docs/reference/driver.md.
+// The error is a *DriverError if that does not keep to docs/chaos/driver.md.
 func (s Setup) ClientRules(ctx context.Context, command string) ([]RuleResult, error) {
 	return s.runRuleTrials(ctx, command, slices.Concat(ruleTrials, scenarioTrials()))
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// header is the first line of a file. The types here follow docs/reference/history.md and share no code with the
+// header is the first line of a file. The types here follow docs/chaos/history.md and share no code with the
 // checker, as in any other program that records a history.
 type header struct {
 	History            string        `json:"history"`

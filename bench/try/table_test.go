@@ -106,8 +106,8 @@ func TestFiveSeedsAgreeWithTheManual(t *testing.T) {
 			rows[row] = append(rows[row], map[string]string{"yes": "yes", "no": "**no**", "not tested": "-"}[columns[i].answers[q.Name]])
 		}
 	}
-	reference.Check(t, "../use/try.md", "answers", reference.Table(header, rows))
+	reference.Check(t, "../chaos/try.md", "answers", reference.Table(header, rows))
 	if flag.Lookup("update").Value.String() == "true" { // other versions may be installed, if they give the same answers
-		reference.Check(t, "../use/try.md", "settings", settings)
+		reference.Check(t, "../chaos/try.md", "settings", settings)
 	}
 }

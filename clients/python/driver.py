@@ -1,4 +1,4 @@
-"""Speaks docs/reference/driver.md for the Python client: python3 driver.py [--asyncio]"""
+"""Speaks docs/chaos/driver.md for the Python client: python3 driver.py [--asyncio]"""
 
 from __future__ import annotations
 

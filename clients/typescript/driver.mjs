@@ -1,4 +1,4 @@
-// Speaks docs/reference/driver.md for the TypeScript client: node driver.mjs
+// Speaks docs/chaos/driver.md for the TypeScript client: node driver.mjs
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 

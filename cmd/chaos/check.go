@@ -36,7 +36,7 @@ func checkCommand() *cobra.Command {
 		Example: `chaos check history.jsonl
 chaos check --merge --clock-error 5ms client-*.jsonl`,
 		Long: `Check recorded histories from the simulator, from a cluster, or from any other lock service. They are lines of JSON, as
-docs/reference/history.md describes. With - as FILE, standard input is read. Each file is a history of its own, unless --merge is given.
+docs/chaos/history.md describes. With - as FILE, standard input is read. Each file is a history of its own, unless --merge is given.
 
 All histories are checked, even if one can't be read. The exit code is 1 if a history breaks a rule. Otherwise it is 64 if
 a file can't be read, and 4 if a history could not be decided or has no grant.`,

@@ -62,7 +62,7 @@ func TestCheckPassesAndConvicts(t *testing.T) {
 	out, code = check(t, twoGrants)
 	require.Equal(t, campaign.ExitUnsafe, code)
 	require.Contains(t, out, "token-sweep: lock \"a\"")
-	page, err := os.ReadFile("../../docs/reference/history.md")
+	page, err := os.ReadFile("../../docs/chaos/history.md")
 	require.NoError(t, err)
 	_, verdict, _ := strings.Cut(out, ": ")
 	require.Contains(t, string(page), "trial.jsonl: "+verdict+new(lastLine).text(code)+"\n```")
@@ -114,7 +114,7 @@ func TestCheckIsCalledWrongly(t *testing.T) {
 
 // The example in the documentation gives the verdict that the documentation says.
 func TestCheckReadsTheDocumentedExample(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/history.md")
+	page, err := os.ReadFile("../../docs/chaos/history.md")
 	require.NoError(t, err)
 	_, rest, found := strings.Cut(string(page), "```json\n")
 	require.True(t, found)

@@ -15,7 +15,7 @@ import (
 	"lockd/trials"
 )
 
-const clientFlagHelp = "test the client that this shell `command` drives (docs/reference/driver.md)"
+const clientFlagHelp = "test the client that this shell `command` drives (docs/chaos/driver.md)"
 
 // The defaults with --client, where each client is a process.
 const driverMembers, driverClients = 3, 6

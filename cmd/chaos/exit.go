@@ -8,7 +8,7 @@ import (
 	"lockd/internal/product/commandline"
 )
 
-// exitCodes is the source of the tables in the help and in docs/reference/chaos.md.
+// exitCodes is the source of the tables in the help and in docs/chaos/commands.md.
 var exitCodes = []commandline.ExitCode{
 	{Code: campaign.ExitPass, Meaning: "Everything passed."},
 	{Code: campaign.ExitUnsafe, Meaning: "Safety was violated, or a trial of real processes broke one of its bounds."},

@@ -15,7 +15,7 @@
 //	chaos cluster                injects faults into real processes
 //	chaos version                prints the version and the commit
 //
-// docs/reference/chaos.md lists its flags and exit codes.
+// docs/chaos/commands.md lists its flags and exit codes.
 package main
 
 //go:generate go test . ../../trials -run ^TestReference -update

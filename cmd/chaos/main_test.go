@@ -69,9 +69,9 @@ func TestWrongCallsAreUsageErrors(t *testing.T) {
 
 // The manual has every command and every field of the JSON. TestReferenceHasTheFlags covers the flags.
 func TestManualIsComplete(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/reference/chaos.md")
+	manual, err := os.ReadFile("../../docs/chaos/commands.md")
 	require.NoError(t, err)
-	schedules, err := os.ReadFile("../../docs/reference/schedules.md")
+	schedules, err := os.ReadFile("../../docs/chaos/schedules.md")
 	require.NoError(t, err)
 	manual = append(manual, schedules...)
 	for _, command := range rootCommand().Commands() {

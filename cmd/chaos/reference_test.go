@@ -10,11 +10,11 @@ import (
 )
 
 func TestReferenceHasTheFlags(t *testing.T) {
-	reference.Check(t, "chaos.md", "chaos flags", reference.Settings(rootCommand(), nil))
+	reference.Check(t, "../chaos/commands.md", "chaos flags", reference.Settings(rootCommand(), nil))
 }
 
 func TestReferenceHasTheExitCodes(t *testing.T) {
-	reference.Check(t, "chaos.md", "chaos exit codes", reference.ExitCodes(t, exitCodes, "../../internal/harness/campaign", "Exit"))
+	reference.Check(t, "../chaos/commands.md", "chaos exit codes", reference.ExitCodes(t, exitCodes, "../../internal/harness/campaign", "Exit"))
 }
 
 func TestOnlyTheValueOfJobsDependsOnTheMachine(t *testing.T) {

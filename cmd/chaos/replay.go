@@ -40,7 +40,7 @@ func replayCommand() *cobra.Command {
 chaos replay schedule.json --html report.html`,
 		Long: `Run one seed or schedule file again, and print what happens.
 
-A schedule file (docs/reference/schedules.md) lists all faults of a run, so it can't be combined with the flags that describe a
+A schedule file (docs/chaos/schedules.md) lists all faults of a run, so it can't be combined with the flags that describe a
 run. If it names an oracle, the replay reports whether that oracle still fires. The exit code is that of the run.
 
 ` + exitCodesHelp,

@@ -33,7 +33,7 @@ One seed in twenty is run twice, on another thread, and must give the same hash.
 fault that was injected twenty times and never made a difference is a failure too.
 
 With --ledger, the command runs seeds that the file does not have yet, and adds them to it, so that many runs add up
-(docs/reference/ledger.md).
+(docs/chaos/ledger.md).
 
 ` + exitCodesHelp,
 		Args: cobra.NoArgs,

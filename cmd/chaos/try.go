@@ -31,7 +31,7 @@ func tryCommand() *cobra.Command {
 		Example: `chaos try -- python3 driver.py
 chaos try --fault ./restart-redis.sh --require outage,crash -- ./driver`,
 		Long: `Find out how any lock behaves under faults. COMMAND is a driver: a program of about 30 lines that uses your lock library
-(docs/use/try.md). Three copies of it compete for a lock, and are paused and killed. No server is started.
+(docs/chaos/try.md). Three copies of it compete for a lock, and are paused and killed. No server is started.
 
 The report answers these questions: ` + strings.Join(questionNames(), ", ") + `.
 The command fails if a required answer is no, and is inconclusive if one was not tested.`,

@@ -73,7 +73,7 @@ func TestOnlyRequiredAnswersDecideTheExitCode(t *testing.T) {
 }
 
 func TestTheManualShowsTheDriverThatIsTested(t *testing.T) {
-	page, err := os.ReadFile("../../docs/use/try.md")
+	page, err := os.ReadFile("../../docs/chaos/try.md")
 	require.NoError(t, err)
 	driver, err := os.ReadFile("../../examples/try/redis_lock.py")
 	require.NoError(t, err)

@@ -20,7 +20,7 @@ import (
 
 // These pages start their own cluster, and run in a clone.
 func TestFirstSteps(t *testing.T) {
-	for _, page := range []string{"README.md", "docs/tutorial.md", "docs/internals/chaos.md"} {
+	for _, page := range []string{"README.md", "docs/tutorial.md", "docs/chaos/replay.md"} {
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			environment, _ := devEnvironment(t)
 			installed := t.TempDir()

@@ -1,7 +1,7 @@
 name: chaos
 description: >-
   Runs lockd in simulated clusters, others for each commit, and fails when an oracle fires, when one seed gives two runs, or when nothing
-  can be concluded. For this repository, and for those that embed lockd. docs/internals/ci.md is the manual of the command.
+  can be concluded. For this repository, and for those that embed lockd. docs/chaos/ci.md is the manual of the command.
 
 inputs:
   directory:
@@ -28,7 +28,7 @@ inputs:
     description: Begin no more runs after this long.
     default: 30m
   ledger:
-    description: "The absolute path of a ledger (docs/reference/ledger.md), which your job keeps between runs. Empty: none."
+    description: "The absolute path of a ledger (docs/chaos/ledger.md), which your job keeps between runs. Empty: none."
     default: ""
   arguments:
     description: Further flags of chaos run, such as "--twice --clients 50".

@@ -12,7 +12,7 @@ import (
 )
 
 // A ledger is the file of `chaos run --ledger`: which seeds have been run, by which commit and with which options, and
-// which of them failed. docs/reference/ledger.md describes the file and what users may rely on.
+// which of them failed. docs/chaos/ledger.md describes the file and what users may rely on.
 //
 // The file holds sets of seeds (ledger_seeds.go), and no counter of where to go on. Seeds finish out of order and runs
 // get killed, so a seed is added only once it has a verdict, and the next run takes whatever is missing. Adding a seed

@@ -172,7 +172,7 @@ func TestVersion1IsReadAndWrittenUnchanged(t *testing.T) {
 }
 
 func TestTheManualHasEveryField(t *testing.T) {
-	manual := readText(t, "../../../docs/reference/ledger.md")
+	manual := readText(t, "../../../docs/chaos/ledger.md")
 	for line := range strings.Lines(readText(t, samplePath)) {
 		name, _, isField := strings.Cut(strings.TrimLeft(line, ` "`), `":`)
 		if isField {

@@ -20,7 +20,7 @@ const Timeout = 30 * time.Second
 // maxLine has room for the outcomes of thousands of callers.
 const maxLine = 16 << 20
 
-// Error says that a driver has ended, is silent, or does not speak docs/reference/driver.md.
+// Error says that a driver has ended, is silent, or does not speak docs/chaos/driver.md.
 type Error struct {
 	Command string
 	Problem string

@@ -1,5 +1,5 @@
 // Package driver runs a driver: a program in any language that uses a lock library, and speaks
-// docs/reference/driver.md.
+// docs/chaos/driver.md.
 package driver
 
 import (
@@ -61,9 +61,9 @@ type Dialect string
 
 const (
 	// Lockd demands tokens, and only the requests that need a server may fail.
-	Lockd Dialect = "docs/reference/driver.md"
+	Lockd Dialect = "docs/chaos/driver.md"
 	// AnyLock allows grants without a token, and lets "held" and "use" fail, which may have to ask a server.
-	AnyLock Dialect = "docs/use/try.md"
+	AnyLock Dialect = "docs/chaos/try.md"
 )
 
 // parse reads the answer to a request. If the line is no such answer, mistake says why.

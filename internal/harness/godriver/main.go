@@ -1,4 +1,4 @@
-// Godriver speaks docs/reference/driver.md for the Go client, so that chaos cluster rules can try it. It imports only
+// Godriver speaks docs/chaos/driver.md for the Go client, so that chaos cluster rules can try it. It imports only
 // package client, and so can also be built in the sources of a release.
 package main
 

@@ -1,4 +1,4 @@
-// Package reference generates the tables in docs/reference. The tests of lockd and chaos compare the pages with them,
+// Package reference generates the tables in docs. The tests of lockd and chaos compare the pages with them,
 // and rewrite them if they are run with -update. It also generates the man pages, and checks the help.
 package reference
 
@@ -18,9 +18,9 @@ import (
 	"lockd/internal/product/commandline"
 )
 
-var update = flag.Bool("update", false, "rewrite the generated tables in docs/reference")
+var update = flag.Bool("update", false, "rewrite the generated tables in docs")
 
-// Check compares the generated part that has this name with want. The page is a file in docs/reference, whose other
+// Check compares the generated part that has this name with want. The page is relative to docs/reference. Its other
 // text is written by hand. Tests that call Check must not run in parallel, because -update rewrites the whole page.
 func Check(t *testing.T, page, name, want string) {
 	t.Helper()

@@ -54,8 +54,9 @@ func TestLinksInDocsLead(t *testing.T) {
 
 // moved are the pages that released programs, alerts and packages name. Each must keep leading to its successor.
 var moved = []string{
-	"access", "batches", "chaos", "chaos-commands", "clients", "fencing", "history", "ledger", "marks", "monitoring",
-	"protocol", "proxies", "schedules", "shapes",
+	"access", "batches", "chaos", "chaos-commands", "clients", "history", "ledger", "marks", "monitoring", "protocol",
+	"proxies", "schedules", "internals/ci", "reference/driver", "reference/history", "reference/ledger",
+	"reference/schedules", "use/try",
 }
 
 func TestPagesThatReleasesNameStay(t *testing.T) {
