@@ -95,6 +95,7 @@ func plain(err error) string {
 			text = inner
 		}
 	}
+	text, _, _ = strings.Cut(text, ". If you upgraded from a grpc-go") // misleading, since the usual cause is a wrong port
 	text = strings.TrimPrefix(text, "transport: ")
 	return strings.TrimPrefix(text, "Error while dialing: ")
 }

@@ -3,11 +3,13 @@ package main
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/product/release"
 	"lockd/raft"
 	"lockd/server"
 )
@@ -64,6 +66,12 @@ func TestAVoterThatTellsNoStatusIsNotSpare(t *testing.T) {
 	found.useOverview(nil, errors.New("too late"))
 	require.False(t, found.hasSpare())
 	require.Contains(t, fmt.Sprint(found.Warnings), "member 3: no status")
+}
+
+func TestOneEndpointTellsTheReleaseOfEveryMember(t *testing.T) {
+	sharedCluster(t)
+	shown := lockd(nil, "status", "--await-spare", "30s", "--endpoints", shared.nodes[0].ClientAddress())
+	require.Equal(t, 3, strings.Count(shown.out, release.Version), shown.out)
 }
 
 func TestMixedReleasesAreAWarning(t *testing.T) {

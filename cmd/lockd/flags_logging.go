@@ -11,6 +11,7 @@ import (
 
 	"lockd/internal/product/commandline"
 	"lockd/internal/product/logqueue"
+	"lockd/internal/product/release"
 )
 
 // logTimeout bounds how long a member waits for the reader of its log before it starts or exits.
@@ -38,6 +39,7 @@ func hasLog(command *cobra.Command) bool { return command.Flags().Lookup("log-fo
 func (l *logging) open(out io.Writer) (logger *slog.Logger, finish func()) {
 	restore := logqueue.CatchBrokenPipe()
 	logger, queue := logqueue.Wrap(l.logger(out))
+	logger.Info("lockd", "release", release.Version)
 	return logger, func() {
 		queue.Flush(logTimeout)
 		restore()
@@ -49,11 +51,11 @@ func (l *logging) logger(out io.Writer) *slog.Logger {
 	if err := level.UnmarshalText([]byte(l.level.String())); err != nil {
 		panic("lockd: each possible --log-level is one: " + err.Error())
 	}
-	options := &slog.HandlerOptions{Level: level}
+	lines, options := commandline.Escaping(withPriorities(out)), &slog.HandlerOptions{Level: level}
 	if l.format.String() == "json" || l.format.String() == "auto" && !isTerminal(out) {
-		return slog.New(slog.NewJSONHandler(commandline.Escaping(out), options))
+		return slog.New(slog.NewJSONHandler(lines, options))
 	}
-	return slog.New(slog.NewTextHandler(commandline.Escaping(out), options))
+	return slog.New(slog.NewTextHandler(lines, options))
 }
 
 func isTerminal(out io.Writer) bool {

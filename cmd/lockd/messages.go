@@ -17,16 +17,16 @@ func say(command *cobra.Command, text string) {
 	if command.HasParent() && strings.HasPrefix(text, command.CommandPath()+": ") {
 		text = strings.TrimPrefix(text, "lockd ") // the line begins with that name already
 	}
-	write := func() { fmt.Fprintln(command.ErrOrStderr(), "lockd: "+commandline.PlainLine(text)) }
+	line := "lockd: " + commandline.PlainLine(text)
 	if !hasLog(command) {
-		write()
+		fmt.Fprintln(command.ErrOrStderr(), line)
 		return
 	}
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
 		defer logqueue.CatchBrokenPipe()()
-		write()
+		fmt.Fprintln(withPriorities(command.ErrOrStderr()), line)
 	}()
 	select {
 	case <-written:

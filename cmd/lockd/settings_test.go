@@ -149,7 +149,7 @@ func TestAnUnknownVariableIsAWarning(t *testing.T) {
 	t.Parallel()
 	got := lockd([]string{"LOCKD_PEER_LISTN=x", "LOCKD_NOSUCH=x"}, "version", "--output", "json")
 	require.Zero(t, got.code)
-	require.Equal(t, "lockd: the variable LOCKD_PEER_LISTN is not known to lockd, and ignored (did you mean LOCKD_PEER_LISTEN?); "+
+	require.Equal(t, "lockd: warning: the variable LOCKD_PEER_LISTN is not known to lockd, and ignored (did you mean LOCKD_PEER_LISTEN?); "+
 		"the variable LOCKD_NOSUCH is not known to lockd, and ignored\n", got.errors)
 	require.True(t, json.Valid([]byte(got.out)))
 	require.NotContains(t, lockd([]string{"LOCKD_NOSUCH=x", "LOCKD_ENDPOINTS=127.0.0.1:1"}, "lock", "-q", "-w", "0.1", "x", "--", "true").errors, "NOSUCH")

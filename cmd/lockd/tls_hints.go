@@ -5,6 +5,9 @@ import (
 	"strings"
 )
 
+// noALPN is gRPC's error for a server that speaks TLS, but not HTTP/2.
+const noALPN = "missing selected ALPN property"
+
 // tlsHints map parts of an error's text to advice, because gRPC passes on only the text. The first match counts: an
 // alert of the server also arrives as an error in reading its preface.
 var tlsHints = []struct{ symptom, hint string }{
@@ -17,7 +20,9 @@ var tlsHints = []struct{ symptom, hint string }{
 	{"x509: certificate signed by unknown authority", "give the CA that has signed the servers' certificates (--tls-ca); lockd setup calls it member-ca.pem"},
 	{"tls: failed to verify certificate", "the servers' certificates must be valid now, and for the hosts at --endpoints"},
 	{"does not look like a TLS handshake", "do the servers run without TLS? (leave out the --tls flags)"},
-	{"error reading server preface", "do the servers expect TLS? (--config with a file of lockd setup, or --tls?)"}, // they closed the connection without an answer
+	{noALPN, "is that the port of HTTP, or that for other members? Give the one at which the server serves gRPC " +
+		"(--listen, port 7400 by default); a proxy must offer HTTP/2"},
+	{"error reading server preface", "do the servers expect TLS? (--config with a file of lockd setup, or --tls?) Or is that their port for other members?"}, // they closed the connection without an answer
 }
 
 // tlsHint returns advice if the error suggests that client and server disagree about TLS, or an empty string.

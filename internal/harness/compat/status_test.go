@@ -1,0 +1,47 @@
+//go:build unix
+
+package compat
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The way back is open until the last member is upgraded, which raises the cluster version.
+func TestReleasedBinaryIsUpgradedAndRestoredWithoutOtherWarnings(t *testing.T) {
+	old, current := build{directory: filepath.Join(releasedBinaries(t), "0.4.0")}, currentBuild(t)
+	c, builds := startSecured(t, old, enforcing), threeOf(old)
+	h := startHolder(t, c.commands, "job")
+	h.token()
+	for _, step := range []struct {
+		member int
+		to     build
+	}{{0, current}, {1, current}, {0, old}, {1, old}, {2, current}, {1, current}, {0, current}} {
+		builds[step.member] = step.to
+		c.Members[step.member].Restart(step.to.lockd(), c.flagsFor(enforcing)...)
+		c.Members[step.member].AwaitReady()
+		warnings := warningsWithASpare(t, c.commands)
+		t.Logf("member %d is restarted: %q", step.member+1, warnings)
+		if slices.Contains(builds, old) && slices.Contains(builds, current) {
+			require.Len(t, warnings, 1)
+			require.Contains(t, warnings[0], "different releases")
+		} else {
+			require.Empty(t, warnings)
+		}
+	}
+	require.Zero(t, h.finish().ExitCode())
+}
+
+// warningsWithASpare leaves out slow disks and links, which depend on the machine.
+func warningsWithASpare(t *testing.T, c *cluster) []string {
+	status := ask[struct {
+		Warnings, Slow []string
+		AccessWarnings []string `json:"access_warnings"`
+	}](t, c, "status", "--await-spare", "1m")
+	isSlow := func(warning string) bool { return warning == strings.Join(status.Slow, "\n") }
+	return append(slices.DeleteFunc(status.Warnings, isSlow), status.AccessWarnings...)
+}
