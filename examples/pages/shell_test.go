@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/testbed"
@@ -73,16 +72,22 @@ type step struct {
 }
 
 var (
-	shellBlock = regexp.MustCompile("(?ms)^```(sh|console|crontab)\n(.*?)^```")
+	shellBlock = regexp.MustCompile("(?ms)^( *)(?:```(sh|console|crontab)\n(.*?)^ *```|<!-- test:(.*?)-->)")
+	// A command goes on after a backslash, and in lines with the shell's second prompt.
+	typedLines = regexp.MustCompile(`^(?:\\\n|\n> |.)*`)
 	cronLine   = regexp.MustCompile(`(?m)^0 3 \* \* \* (.*)$`)
 	// These run until they are interrupted, so the reader gives them a terminal of their own.
 	devLine   = regexp.MustCompile(`(?m)^((?:go run \./cmd/)?lockd dev)( +#.*)?$`)
 	watchLine = regexp.MustCompile(`(?m)^lockd watch .*$`)
 )
 
+// stepsOf returns the commands in a page's blocks, and in its comments of the form <!-- test: COMMANDS -->.
 func stepsOf(page string) (steps []step) {
 	for _, block := range shellBlock.FindAllStringSubmatch(page, -1) {
-		switch text := block[2]; block[1] {
+		indentation, language, hidden := block[1], block[2], block[4]
+		switch text := strings.ReplaceAll("\n"+block[3], "\n"+indentation, "\n"); language {
+		case "":
+			steps = append(steps, step{command: "set -e\n" + hidden + "\nset +e"})
 		case "sh":
 			text = strings.Replace(text, "go test ./...", ":", 1) // the gate runs that
 			text = devLine.ReplaceAllString(text, "$1 >dev.log 2>&1 &\n"+bin+"/lockd status --await-spare 5m || { cat dev.log; false; }")
@@ -93,9 +98,9 @@ func stepsOf(page string) (steps []step) {
 			line := `env -i PATH="$PWD:$PATH" LOCKD_ENDPOINTS="$LOCKD_ENDPOINTS" ` + settings + " " + cronLine.FindStringSubmatch(text)[1]
 			steps = append(steps, step{line + "; " + line, "the job runs\n", true})
 		default:
-			for _, typed := range strings.Split("\n"+text, "\n$ ")[1:] {
-				command, prints, _ := strings.Cut(typed, "\n")
-				steps = append(steps, step{command, prints, true})
+			for _, typed := range strings.Split(text, "\n$ ")[1:] {
+				command := typedLines.FindString(typed)
+				steps = append(steps, step{strings.ReplaceAll(command, "\n> ", "\n"), typed[len(command):], true})
 			}
 		}
 	}
@@ -107,10 +112,15 @@ const endOfStep = "-- end of step --"
 // follow types the commands of a page into one shell, and compares what they print with the page.
 func follow(t *testing.T, page, directory string, environment []string) {
 	steps := stepsOf(page)
+	compare(t, steps, typeIn(t, steps, directory, environment))
+}
+
+// typeIn returns the output of the steps, with endOfStep after each.
+func typeIn(t *testing.T, steps []step, directory string, environment []string) string {
 	require.NotEmpty(t, steps)
 	var script strings.Builder
 	for _, s := range steps {
-		script.WriteString(s.command + "\nprintf '\\n%s\\n' '" + endOfStep + "'\n")
+		script.WriteString(s.command + "\n(code=$?; printf '\\n%s\\n' '" + endOfStep + "'; exit $code)\n")
 	}
 	require.NotRegexp(t, othersServers, script.String())
 	command := exec.Command("sh", "-c", script.String())
@@ -123,13 +133,38 @@ func follow(t *testing.T, page, directory string, environment []string) {
 	require.NoError(t, pipe.SetReadDeadline(time.Now().Add(10*time.Minute)))
 	output, err := io.ReadAll(pipe)
 	require.NoError(t, err, "%s", output)
-	printed := strings.Split(progress.ReplaceAllString(string(output), ""), endOfStep)
+	return progress.ReplaceAllString(string(output), "")
+}
+
+func compare(t *testing.T, steps []step, output string) {
+	printed := strings.Split(output, endOfStep)
 	for i, s := range steps {
 		require.Less(t, i+1, len(printed), "this has failed:\n%s\n%s", s.command, printed[i])
-		if s.shown {
-			assert.Regexp(t, patternOf(s.prints), strings.TrimSpace(printed[i]), s.command)
+		if s.shown && !matches(s.prints, printed[i]) {
+			t.Errorf("$ %s%s\nbut the page shows:%s", s.command, printed[i], s.prints)
 		}
 	}
+}
+
+func matches(shown, printed string) bool {
+	for _, c := range chance {
+		shown, printed = c.text.ReplaceAllString(shown, c.mask), c.text.ReplaceAllString(printed, c.mask)
+	}
+	return regexp.MustCompile(patternOf(shown)).MatchString(strings.TrimSpace(printed))
+}
+
+// chance is what depends on elections, on the machine's speed or on random numbers.
+var chance = []struct {
+	text *regexp.Regexp
+	mask string
+}{
+	{regexp.MustCompile(`member \d leads at \S+ in term \d+`), "member N leads at ADDRESS in term N"},
+	// The rows of lockd status, and of lockd member list.
+	{regexp.MustCompile(`(?m)(?:leader|follower)(?: +\d+){4}( +\S+ +\d+ +\d+) +\S+ +\S+$`), "ROLE N N N N $1 TIME TIMES"},
+	{regexp.MustCompile(`(silent(?: +-){3}) +\w+`), "$1 N"},
+	{regexp.MustCompile(`(?:leader|voter) +(yes|no) +\S+`), "VOTER $1 N"},
+	{regexp.MustCompile(`(?m)^(warning: )?slow (disk|link).*$`), ""},
+	{regexp.MustCompile(`\b[0-9a-f]{12,}\b`), "000"},
 }
 
 var (

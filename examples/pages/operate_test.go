@@ -1,0 +1,129 @@
+//go:build linux
+
+package pages_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+type operatorPage struct {
+	name string // below docs
+	bare bool   // the page begins with empty machines and without LOCKD_CONFIG, and runs lockd setup itself
+	// replace has pairs of a text in the page's commands and what is typed instead, such as an identifier that the
+	// reader copies from earlier output, and "$(incarnation 4)".
+	replace []string
+}
+
+var operatorPages = []operatorPage{
+	{name: "operate/members.md"},
+}
+
+// TestOperate types the console blocks of each page into one shell, and compares the output as [matches] does. To add
+// a page, list it above. A failure prints the real output with the manual's addresses and paths, ready to be pasted:
+//
+//	go test -run TestOperate/members.md .
+//
+// The shell is in a directory with lockd-cluster, and LOCKD_CONFIG names admin. Members run on 10.0.0.1 to 10.0.0.3,
+// and the machines 10.0.0.4 and 10.0.0.5 are empty. Each machine has its own /etc/lockd, /var/lib/lockd and /root;
+// without ssh, a command sees those of 10.0.0.1. All other paths are real, so use relative ones.
+//
+// testdata/machines has stand-ins for ssh, scp, systemctl and journalctl, and commands for what the reader doesn't
+// type. Put those into a comment, which must succeed:
+//
+//	<!-- test: crash 3; await 'no other voter' -->
+func TestOperate(t *testing.T) {
+	for _, page := range operatorPages {
+		t.Run(filepath.Base(page.name), func(t *testing.T) {
+			steps := stepsOf(untypedBlock.ReplaceAllString(readPage(t, "docs/"+page.name), ""))
+			if !page.bare {
+				steps = append([]step{{command: "deploy || exit; export LOCKD_CONFIG=$PWD/lockd-cluster/admin/lockd.yaml"}}, steps...)
+			}
+			m := newMachines(t)
+			for i, s := range steps {
+				steps[i].command = m.localize(strings.NewReplacer(page.replace...).Replace(s.command))
+			}
+			compare(t, steps, m.asInManual(typeIn(t, steps, m.root+"/operator", m.environment())))
+		})
+	}
+}
+
+// On operators' pages, these blocks need what the test lacks, such as a package manager or Kubernetes.
+var untypedBlock = regexp.MustCompile("(?ms)^ *```sh\n.*?^ *```")
+
+// machines stand for those of the manual. Each is a loopback address, and a directory that is named after it.
+type machines struct {
+	root   string
+	subnet string // instead of "10.0.0."
+	base   int    // instead of port 7400
+}
+
+func newMachines(t *testing.T) machines {
+	m := machines{t.TempDir(), fmt.Sprintf("127.%d.%d.", 1+rand.N(250), rand.N(250)), freeBasePort(t)}
+	for n := 1; n <= 5; n++ {
+		for _, directory := range []string{"etc/lockd", "var/lib/lockd", "root"} {
+			require.NoError(t, os.MkdirAll(filepath.Join(m.root, m.subnet+strconv.Itoa(n), directory), 0o700))
+		}
+	}
+	require.NoError(t, os.Symlink(m.subnet+"1", m.root+"/this-machine"))
+	require.NoError(t, os.Mkdir(m.root+"/operator", 0o700))
+	// A command without --config must not reach a server of the user at the default address.
+	require.NoError(t, os.WriteFile(m.root+"/default.yaml", []byte(m.localize(`endpoints: ["10.0.0.1:7400"]`)), 0o600))
+	return m
+}
+
+func (m machines) environment() []string {
+	return []string{
+		"PATH=" + tree + "/examples/pages/testdata/machines:" + bin + ":" + os.Getenv("PATH"),
+		"MACHINES=" + m.root, "SUBNET=" + m.subnet, "MACHINE=" + m.root + "/" + m.subnet + "1",
+		"LOCKD_DATA=" + m.root + "/this-machine/var/lib/lockd",
+		"LOCKD_BASE_PORT=" + strconv.Itoa(m.base), "LOCKD_CONFIG=" + m.root + "/default.yaml",
+	}
+}
+
+var machinePath = regexp.MustCompile(`/etc/lockd|/var/lib/lockd|/root\b`)
+
+func (m machines) localize(command string) string {
+	command = strings.NewReplacer("10.0.0.", m.subnet, ":7400", m.port(0), ":7401", m.port(1), ":7402", m.port(2)).Replace(command)
+	return machinePath.ReplaceAllString(command, m.root+"/this-machine$0")
+}
+
+func (m machines) asInManual(output string) string {
+	output = regexp.MustCompile(regexp.QuoteMeta(m.root)+`/(operator/|[^/]+)`).ReplaceAllString(output, "")
+	return strings.NewReplacer(m.subnet, "10.0.0.", m.port(0), ":7400", m.port(1), ":7401", m.port(2), ":7402").Replace(output)
+}
+
+func (m machines) port(offset int) string { return ":" + strconv.Itoa(m.base+offset) }
+
+func TestOnlyChanceIsIgnored(t *testing.T) {
+	const shown = `member 1 leads at 10.0.0.1:7400 in term 2; 3 members
+ENDPOINT       MEMBER  ROLE    TERM  COMMIT  APPLIED  LAG  RELEASE  VERSION  SUPPORTS  DISK  LINKS
+10.0.0.1:7400  1       leader  2     4213    4213     0    0.5.0    10       10        2ms   2=500µs,3=730µs
+access rules: enforced`
+	for _, c := range []struct {
+		from, to string
+		ignored  bool
+	}{
+		{"member 1 leads", "member 3 leads", true},
+		{"leader  2", "follower  11", true},
+		{"2ms", "1.2s", true},
+		{"access", "warning: slow disk of member 1\naccess", true},
+		{"access", "warning: member 3 can't be reached\naccess", false},
+		{"leader", "candidate", false},
+		{"LAG", "BEHIND", false},
+		{"2ms", "", false},
+		{"3 members", "2 members", false},
+		{"enforced", "none", false},
+	} {
+		assert.Equal(t, c.ignored, matches(shown, strings.Replace(shown, c.from, c.to, 1)), "%+v", c)
+	}
+}
