@@ -27,9 +27,13 @@ func (d *Daemon) listen() (err error) {
 func (c *Config) listen(who, setting, address string) (net.Listener, error) {
 	listener, err := socket.NetworkOf(c.PeerListener).Listen(address)
 	if err != nil {
-		return nil, fmt.Errorf("listen for %s at %s (%s): %w", who, address, setting, err)
+		return nil, listenError(who, setting, address, err)
 	}
 	return listener, nil
+}
+
+func listenError(who, setting, address string, err error) error {
+	return fmt.Errorf("listen for %s at %s (%s): %w", who, address, setting, err)
 }
 
 // PeerAddress returns the address on which the node listens for other members.

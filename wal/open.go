@@ -91,23 +91,14 @@ func (l *Log) open(options Options) (Recovered, error) {
 // openIdentity reads the identity, or gives one to a directory that was never used. Unfinished files are deleted after
 // the identity has been checked: only then is the directory certainly this member's.
 func (l *Log) openIdentity(options Options, files files) error {
-	if files.retired {
-		return retired(l.directory)
-	}
-	identity, damaged, found, err := readIdentity(l.directory)
+	identity, damaged, found, err := checkedIdentity(l.directory, options, files)
 	if err != nil {
 		return err
 	}
-	if !found && len(files.segments)+len(files.snapshots) > 0 {
-		return &DamageError{File: identityFile, Reason: "the file is missing"}
-	}
 	if found {
 		l.identity.Store(&identity)
-		err = identity.check(options)
 	}
-	if err == nil {
-		err = files.removeLeftovers(l.directory)
-	}
+	err = files.removeLeftovers(l.directory)
 	if err == nil && damaged != nil {
 		l.damagedIdentity = damaged
 		return l.setIdentity(identity)
@@ -116,6 +107,22 @@ func (l *Log) openIdentity(options Options, files files) error {
 		return err
 	}
 	return l.setIdentity(Identity{Member: options.Member, Incarnation: options.Incarnation})
+}
+
+// checkedIdentity is readIdentity, and refuses a directory that the member must not use.
+func checkedIdentity(directory FS, options Options, files files) (Identity, *DamageError, bool, error) {
+	if files.retired {
+		return Identity{}, nil, false, retired(directory)
+	}
+	identity, damaged, found, err := readIdentity(directory)
+	switch {
+	case err != nil:
+	case found:
+		err = identity.check(options)
+	case len(files.segments)+len(files.snapshots) > 0:
+		err = &DamageError{File: identityFile, Reason: "the file is missing"}
+	}
+	return identity, damaged, found, err
 }
 
 func (l *Log) setIdentity(identity Identity) error {

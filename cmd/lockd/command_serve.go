@@ -17,6 +17,7 @@ import (
 	"lockd/internal/product/certificates"
 	"lockd/internal/product/commandline"
 	"lockd/internal/product/processors"
+	"lockd/internal/product/selfcheck"
 	"lockd/lockfsm"
 	"lockd/raft"
 )
@@ -42,12 +43,15 @@ type serveFlags struct {
 	memory                         *memoryFlag
 	logging                        *logging
 	logEvents                      *commandline.Choice
+	check                          bool
+	checkPID                       int
 }
 
 func newServe() *cobra.Command {
 	command := &cobra.Command{
 		Use: "serve", Short: "Run one member of a cluster", Args: takes(),
 		Example: `lockd serve --config /etc/lockd/lockd.yaml   # a file from lockd setup
+lockd serve --config /etc/lockd/lockd.yaml --check
 lockd serve --id 1 --peers 1=127.0.0.1:7401 --data ./data`,
 		Long: `Run one member of a cluster. All members have the same --peers, and each has its own --id and --data.
 lockd setup writes these settings, and the certificates, for a new cluster.
@@ -65,10 +69,21 @@ Certificates, keys, CA certificates and access rules are reloaded when their fil
 without dropping connections. All other settings are read only at startup. SIGHUP never stops a member, so closing its
 terminal does not either.
 
+--check reads the settings and the files that they name, changes nothing, and exits with the code that a start would
+have. It also exits with 71 for a certificate that is not valid now, or that other members would refuse. Run it as the
+member's user. It works beside the running member, so a port or a data directory that is in use is no error.
+
 On SIGTERM or SIGINT the member transfers leadership and exits. A second signal makes it exit immediately.`,
 	}
 	s := newServeFlags(command)
 	command.RunE = func(command *cobra.Command, _ []string) error {
+		own := command.Context().Value(invocationKey{}).(invocation)
+		switch {
+		case command.Flags().Changed("check-pid"):
+			return checkProcess(command, s.checkPID, own.environment)
+		case s.check:
+			return s.runCheck(command)
+		}
 		logger, finish := s.logging.open(command.ErrOrStderr())
 		defer finish()
 		config, err := s.config(logger)
@@ -76,7 +91,7 @@ On SIGTERM or SIGINT the member transfers leadership and exits. A second signal 
 			return err
 		}
 		config.Limits.StateBytes = s.memory.keep(1, logger)
-		return serve(config, s.renewals)
+		return serve(config, s.renewals, newNextStart(own, configFile(command, own.environment), s, config))
 	}
 	return command
 }
@@ -86,6 +101,9 @@ func newServeFlags(command *cobra.Command) *serveFlags {
 	s := &serveFlags{logging: newLogging(command, "info")}
 	s.logEvents = commandline.AddChoice(flags, "log-events", "abnormal",
 		"which events of locks to log, at the level info; abnormal are revocations, expired grants and forced releases", "abnormal", "all")
+	flags.BoolVar(&s.check, "check", false, "check the settings and the files that they name, and exit; only on the command line")
+	flags.IntVar(&s.checkPID, "check-pid", 0, "--check with the arguments of this process, for lockd.service")
+	flags.Lookup("check-pid").Hidden = true
 	flags.Var(&s.id, "id", "this member's `ID` in --peers; required")
 	flags.StringVar(&s.data, "data", "", "data `directory`, created if it does not exist; required")
 	flags.StringVar(&s.peers, "peers", "", "all members, including this one, as `ID=HOST:PORT,...`; required")
@@ -125,7 +143,7 @@ func addHTTPHostsFlag(command *cobra.Command) *[]string {
 		"host `names` to accept when HTTP is served on a loopback address without TLS; other names that contain a dot are refused")
 }
 
-func serve(config daemon.Config, renewals certificateReloaders) error {
+func serve(config daemon.Config, renewals certificateReloaders, next *nextStart) error {
 	signals, ignore := notifyStops()
 	defer ignore()
 	hangups := notifyHangups()
@@ -140,6 +158,9 @@ func serve(config daemon.Config, renewals certificateReloaders) error {
 			fmt.Sprintf("lockd member add %d=%s --incarnation %016x", config.Member, config.Members[config.Member], node.Incarnation()))
 	}
 	go renewals.follow(hangups, node, config.Logger)
+	checks := selfcheck.BoardOf(node)
+	go checks.Watch(selfcheck.Configuration, node.Done(), func() error { return next.check(node) })
+	go checks.Watch(selfcheck.Certificates, node.Done(), renewals.checkExpiry)
 	announceStart(config.Logger)
 	defer here.Start()()
 	return untilStopped([]*daemon.Daemon{node}, signals)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io"
 	"os"
@@ -33,7 +34,7 @@ func run(arguments, environment []string, out, errors io.Writer) int {
 	root.SetArgs(arguments)
 	root.SetOut(out)
 	root.SetErr(errors)
-	err := root.Execute()
+	err := root.ExecuteContext(context.WithValue(context.Background(), invocationKey{}, invocation{arguments, environment}))
 	code := exitCode(err)
 	if _, quiet := err.(quietExit); err != nil && !quiet {
 		command, _, _ := root.Find(arguments) // the root, if the arguments name no command

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -35,16 +36,10 @@ func applySettings(command *cobra.Command, environment []string) error {
 		return nil
 	}
 	known := settingNames(command.Root())
-	s := source{}
+	s := source{file: configFile(command, environment)}
 	var warnings []string
 	s.variables, warnings = readVariables(environment, known)
 	var err error
-	if s.file, err = command.Flags().GetString(configSetting); err != nil {
-		panic("lockd: every command has the flag --config: " + err.Error())
-	}
-	if s.file == "" {
-		s.file = s.variables[configSetting]
-	}
 	if s.file != "" {
 		if s.keys, err = readFile(s.file, known); err != nil {
 			return err
@@ -58,6 +53,12 @@ func applySettings(command *cobra.Command, environment []string) error {
 		say(command, "warning: "+strings.Join(warnings, "; "))
 	}
 	return err
+}
+
+// configFile returns the path of the configuration file, or "" if there is none.
+func configFile(command *cobra.Command, environment []string) string {
+	variables, _ := readVariables(environment, []string{configSetting})
+	return cmp.Or(command.Flag(configSetting).Value.String(), variables[configSetting])
 }
 
 // settingNames returns the sorted names of the settings of all commands.
@@ -80,8 +81,9 @@ func settingNames(root *cobra.Command) []string {
 // under lockd lock has the token of another lock in LOCKD_TOKEN, and no variable may make a revocation unsafe. Nor may
 // one let others into a lock that its command line takes as exclusive. Kubernetes sets LOCKD_PORT for a service named
 // lockd, and the last three describe one team. Released commands would refuse a file with the key urls.
+// With check as a setting, a member would exit with success instead of serving.
 var commandLineOnly = []string{
-	"help", commandline.VersionFlag, "token", "now", "reason", "from", "seats", "shared", "seat", "place", "all",
+	"help", commandline.VersionFlag, "check", "token", "now", "reason", "from", "seats", "shared", "seat", "place", "all",
 	"for", "depth", "limit", "urls", "port", "secret", "prefix", "quota",
 }
 

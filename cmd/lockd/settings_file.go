@@ -34,7 +34,7 @@ func readFile(path string, known []string) (map[string]*yaml.Node, error) {
 	}
 	root, err := parseSettings(strings.Join(text, "\n"))
 	if err != nil {
-		return nil, usageError("configuration %s: %w", path, explainLine(text, err))
+		return nil, usageError("configuration %s: %w", path, syntaxError{explainLine(text, err)})
 	}
 	keys := map[string]*yaml.Node{}
 	for i := 0; i < len(root.Content); i += 2 {
@@ -50,6 +50,9 @@ func readFile(path string, known []string) (map[string]*yaml.Node, error) {
 	}
 	return keys, nil
 }
+
+// syntaxError may quote any line of the file.
+type syntaxError struct{ error }
 
 func settingKey(key string) string { return strings.ToLower(strings.ReplaceAll(key, "_", "-")) }
 

@@ -93,6 +93,17 @@ func (c *credential) validAt(now time.Time) bool {
 	return !now.Before(c.begins) && !now.After(c.expires)
 }
 
+// firstValid returns when the certificate becomes valid, or the earliest CA of a bundle.
+func (c *credential) firstValid() time.Time {
+	first := c.begins
+	for _, authority := range c.authorities {
+		if authority.NotBefore.Before(first) {
+			first = authority.NotBefore
+		}
+	}
+	return first
+}
+
 // RenewBefore is how long before its expiry a certificate should have been renewed: a month, or a quarter of its
 // lifetime if that is less.
 func RenewBefore(begins, expires time.Time) time.Duration {

@@ -48,6 +48,8 @@ type Use struct {
 	Expires  time.Time
 	Lifetime time.Duration
 	Failures uint64 // how often new files could not be used
+
+	begins time.Time
 }
 
 // Open reads the files. The base is the configuration of everything that does not come from them. The CA certificates
@@ -143,6 +145,7 @@ func (r *Reloader) publish() {
 		next.authorities = append(next.authorities, s.used.authorities...)
 		next.uses = append(next.uses, Use{
 			Setting: s.settings[0], Expires: s.used.expires, Lifetime: s.used.expires.Sub(s.used.begins), Failures: s.failures,
+			begins: s.used.firstValid(),
 		})
 	}
 	r.current.Store(next)

@@ -15,8 +15,8 @@ import (
 	"lockd/internal/product/safefile"
 )
 
-// maxFileMiB bounds each file. A bundle of all public CAs has about a quarter of a mebibyte.
-const maxFileMiB = 8
+// MaxFileMiB bounds each file. A bundle of all public CAs has about a quarter of a mebibyte.
+const MaxFileMiB = 8
 
 const (
 	settledPolls = 2  // with the same result: the files are complete
@@ -54,7 +54,7 @@ func (s *source) read() ([][]byte, []fingerprint, error) {
 	texts, prints := make([][]byte, len(s.paths)), make([]fingerprint, len(s.paths))
 	var errs []error
 	for i, path := range s.paths {
-		text, err := safefile.Read(path, maxFileMiB)
+		text, err := safefile.Read(path, MaxFileMiB)
 		if err != nil {
 			errs = append(errs, err)
 			text = []byte(err.Error())

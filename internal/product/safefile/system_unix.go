@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // copyOwner does nothing unless root calls it: nobody else may change an owner.
@@ -22,4 +24,12 @@ func syncDirectory(path string) error {
 		return err
 	}
 	return finish(directory, nil)
+}
+
+// Writable returns why this process may not write to a file or a directory. It writes nothing.
+func Writable(path string) error {
+	if err := unix.Access(path, unix.W_OK); err != nil {
+		return &fs.PathError{Op: "write to", Path: path, Err: err}
+	}
+	return nil
 }

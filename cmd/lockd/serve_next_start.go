@@ -1,0 +1,183 @@
+package main
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"lockd/daemon"
+	"lockd/internal/product/certificates"
+	"lockd/internal/product/credentials"
+	"lockd/internal/product/safefile"
+)
+
+// A fault is reported when this number of runs in a row have found it, because a file may be caught while it is written.
+const (
+	editRuns    = 2
+	renewalRuns = 6  // certificates, keys and CAs are replaced one after the other
+	lookupRuns  = 15 // a name server may deny a name for a moment
+)
+
+// nextStart is the self-check of a running member's configuration.
+type nextStart struct {
+	invocation invocation
+	running    *serveFlags
+	file       string // of the settings; empty if there is none to read again
+	binary     string // empty if it can't be found by its name
+	// tolerated is what checkCertificates has said at the start. The other members may have other CAs and addresses
+	// than this one. If they do refuse it, the status shows that already.
+	tolerated error
+
+	loaded loadedSettings
+	rules  credentials.Validator
+
+	last, reported error
+	runs           int // in a row that have found last
+}
+
+// loadedSettings are kept for as long as their files stay the same.
+type loadedSettings struct {
+	stamp  string
+	flags  *serveFlags // nil if the configuration file can't be used
+	config daemon.Config
+	err    error
+}
+
+func newNextStart(i invocation, file string, running *serveFlags, config daemon.Config) *nextStart {
+	n := &nextStart{invocation: i, running: running, tolerated: running.checkCertificates(config, time.Now())}
+	if _, err := os.Stat(file); err == nil && !isStream(file) {
+		n.file = file
+	}
+	if _, err := exec.LookPath(os.Args[0]); err == nil {
+		n.binary = os.Args[0] // and not the target of a symbolic link, which an upgrade may delete
+	}
+	return n
+}
+
+// check returns the fault to report.
+func (n *nextStart) check(node *daemon.Daemon) error {
+	needed, err := n.find(node)
+	if lookup, is := errors.AsType[*net.DNSError](err); is {
+		if !lookup.IsNotFound {
+			return n.reported // the name servers have given no verdict
+		}
+		needed, err = lookupRuns, fmt.Errorf("it would listen at %s, which the name servers don't know", lookup.Name)
+	}
+	if !sameText(err, n.last) {
+		n.last, n.runs = err, 0
+	}
+	n.runs++
+	if err == nil {
+		n.reported = nil
+	} else if n.runs == needed {
+		n.reported = fmt.Errorf("fix this before a restart: %s", n.publicText(err))
+	}
+	return n.reported
+}
+
+func sameText(a, b error) bool { return fmt.Sprint(a) == fmt.Sprint(b) }
+
+// find returns the first fault, and the number of runs after which it counts.
+func (n *nextStart) find(node *daemon.Daemon) (int, error) {
+	if _, err := exec.LookPath(n.binary); n.binary != "" && err != nil {
+		return editRuns, fmt.Errorf("its binary is gone or can't be run: %w", err)
+	}
+	n.refresh()
+	next := n.loaded
+	switch {
+	case errors.Is(next.err, errNotRepeatable):
+		return 0, nil
+	case exitCode(next.err) == exitUsage:
+		return editRuns, next.err
+	case next.err != nil:
+		return renewalRuns, next.err
+	}
+	if err := cmp.Or(n.compare(next.flags), n.checkRules(next.flags.accessRules), checkStart(next.config, node)); err != nil {
+		return editRuns, err
+	}
+	now := time.Now()
+	err := next.flags.checkCertificates(next.config, now)
+	if sameText(err, n.tolerated) || sameText(err, n.running.renewals.check(certificates.Use.Valid, now)) {
+		return 0, nil // checkExpiry reports the latter
+	}
+	return renewalRuns, err
+}
+
+// refresh loads the settings again if a file has changed, or after a fault, which may have been a passing one.
+func (n *nextStart) refresh() {
+	stamp := stampOf(append(cmp.Or(n.loaded.flags, n.running).tlsFiles(), n.file))
+	if stamp == n.loaded.stamp && n.last == nil {
+		return
+	}
+	next := loadedSettings{stamp: stamp, flags: new(*n.running)}
+	next.flags.renewals = nil
+	if n.file != "" {
+		next.flags, next.err = n.invocation.serveFlags()
+	}
+	if next.err == nil && slices.ContainsFunc(next.flags.tlsFiles(), isStream) {
+		next.err = errNotRepeatable
+	}
+	if next.err == nil {
+		next.config, next.err = next.flags.config(slog.New(slog.DiscardHandler))
+	}
+	n.loaded = next
+}
+
+// stampOf returns a text that changes with the content of the files, and with the errors of reading them.
+func stampOf(paths []string) string {
+	var stamp strings.Builder
+	for _, path := range slices.Compact(slices.Sorted(slices.Values(paths))) {
+		if path != "" && !isStream(path) {
+			content, err := safefile.Read(path, certificates.MaxFileMiB)
+			fmt.Fprintf(&stamp, "%s %x %v", path, sha256.Sum256(content), err)
+		}
+		stamp.WriteByte('\n')
+	}
+	return stamp.String()
+}
+
+// compare finds valid settings with which the member would not come back as itself.
+func (n *nextStart) compare(next *serveFlags) error {
+	switch now := n.running; {
+	case next.id != now.id:
+		return fmt.Errorf("id has changed from %d to %d", now.id, next.id)
+	case !isSameFile(next.data, now.data):
+		return fmt.Errorf("data has changed to %s, but the member's data is in %s", next.data, now.data)
+	case next.accessRules == "" && now.accessRules != "":
+		return errors.New("access-rules was removed, so it would serve no client, unless you have run lockd access disable")
+	case given(next.peerFiles) != given(now.peerFiles):
+		return errors.New("TLS between members was turned on or off, so it would reach only members with the same change")
+	}
+	return nil
+}
+
+// checkRules leaves out the file in use, which has a warning of its own. It hides the cause, which may quote the file.
+func (n *nextStart) checkRules(path string) error {
+	if path == "" || path == n.running.accessRules || isStream(path) || n.rules.Check(path) == nil {
+		return nil
+	}
+	return fmt.Errorf("the access rules in %s can't be used; lockd serve --check says why", path)
+}
+
+// publicText leaves out what may be a secret that was pasted into the file, because every client reads the status.
+func (n *nextStart) publicText(err error) string {
+	if _, is := errors.AsType[syntaxError](err); is {
+		return n.file + " is not valid YAML; lockd serve --check says where"
+	}
+	text := err.Error()
+	for _, path := range cmp.Or(n.loaded.flags, n.running).tlsFiles() {
+		if _, err := os.Lstat(path); err != nil && path != "" && filepath.Ext(path) == "" {
+			text = strings.ReplaceAll(text, path, "...") // it may be a key, in place of its file's name
+		}
+	}
+	return oneLine(errors.New(text))
+}

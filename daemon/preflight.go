@@ -1,0 +1,70 @@
+package daemon
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"lockd/internal/product/preflight"
+	"lockd/internal/product/safefile"
+	"lockd/wal"
+)
+
+func init() {
+	preflight.Check = func(config, running any) error {
+		c := config.(Config).withDefaults()
+		d, _ := running.(*Daemon)
+		return c.preflight(d)
+	}
+}
+
+// preflight follows the steps of Start. It leaves the faults of a running node's directory to that node's other checks.
+func (c *Config) preflight(running *Daemon) error {
+	if err := c.validate(); err != nil {
+		return fmt.Errorf("configuration: %w", err)
+	}
+	if running == nil || c.Join || c.Above != 0 {
+		recovered, err := c.peekLog()
+		if err != nil && running == nil {
+			return fmt.Errorf("data directory %s: %w", c.Directory, err)
+		}
+		if err := c.checkDirectory(recovered); err != nil {
+			return err
+		}
+	}
+	return c.probeListeners(running)
+}
+
+// peekLog is openLog without its effects.
+func (c *Config) peekLog() (wal.Recovered, error) {
+	if err := c.checkPlacement(); err != nil {
+		return wal.Recovered{}, err
+	}
+	entries, err := os.ReadDir(c.Directory)
+	if errors.Is(err, fs.ErrNotExist) {
+		return wal.Recovered{}, safefile.Writable(nearestExisting(c.Directory))
+	}
+	if err := errors.Join(err, safefile.Writable(c.Directory)); err != nil {
+		return wal.Recovered{}, err
+	}
+	for _, e := range entries {
+		if name := e.Name(); name == "LOCK" || logFile.MatchString(name) && filepath.Ext(name) != ".new" {
+			err := safefile.Writable(filepath.Join(c.Directory, name))
+			if err != nil && !errors.Is(err, fs.ErrNotExist) { // a running member deletes old files
+				return wal.Recovered{}, err
+			}
+		}
+	}
+	recovered, err := preflight.PeekLog(c.Directory, c.Member)
+	return recovered.(wal.Recovered), err
+}
+
+// nearestExisting returns path or its nearest parent that exists, which may be a dangling symbolic link.
+func nearestExisting(path string) string {
+	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) && filepath.Dir(path) != path {
+		return nearestExisting(filepath.Dir(path))
+	}
+	return path
+}
