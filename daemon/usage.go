@@ -60,8 +60,12 @@ func (d *Daemon) identities(ctx context.Context, only string) ([]*lockdv1.Identi
 	for _, x := range d.gatekeeper.expiries.InUse(access.Identity(only), time.Now()) {
 		all.Add(&lockdv1.IdentityUsage{Identity: string(x.Identity), ExpiresAt: timestamppb.New(x.At), Expiring: x.Overdue})
 	}
+	quotaOf := rules.QuotaOf
+	if len(all) > 1 {
+		quotaOf = rules.IndexQuotas().QuotaOf
+	}
 	for identity, u := range all {
-		quota := rules.QuotaOf(access.Identity(identity))
+		quota := quotaOf(access.Identity(identity))
 		u.MaxSessions, u.MaxLocks, u.MaxWaiters = uint32(quota.Sessions), uint32(quota.Locks), uint32(quota.Waiters)
 	}
 	return all.Sorted(), nil

@@ -12,6 +12,7 @@ import (
 
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/driver"
+	"lockd/internal/product/commandline"
 	"lockd/trials"
 )
 
@@ -39,6 +40,7 @@ func (t *trialFlags) rules() *cobra.Command {
 	}
 	command.Flags().StringVar(&client, "client", "", clientFlagHelp)
 	command.Flags().StringVar(&only, "only", "", "try only the rules and scenarios whose names match this `regexp` (default: all)")
+	commandline.Accumulate(command.Flags(), "only", commandline.SeparatedBy("|"))
 	return command
 }
 

@@ -12,6 +12,7 @@ import (
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/mutation"
 	"lockd/internal/harness/source"
+	"lockd/internal/product/commandline"
 )
 
 // coverageRun is one `chaos coverage`.
@@ -47,6 +48,7 @@ The exit code is 4 if a seed or a drill fails, or if less than --min is reached.
 	}
 	flags := command.Flags()
 	flags.StringVar(&x.Profiles, "profile", "", "comma-separated profiles to run (default: all that simulate a cluster)")
+	commandline.Accumulate(flags, "profile", commandline.SeparatedBy(","))
 	flags.Uint64Var(&x.Seeds, "seeds", 40, "number of seeds for each profile; swarm gets more, and a profile with over 100 clients fewer")
 	flags.Uint64Var(&x.From, "from", 1, "the first seed, counted from the start of each profile's own range")
 	addJobsFlag(flags, &x.Jobs, "maximum number of parallel runs")

@@ -120,3 +120,5 @@ func TestADurationInDaysIsGivenInHours(t *testing.T) {
 	root.SetArgs([]string{"run", "--time-limit", "2d"})
 	require.ErrorContains(t, root.Execute(), "write 48h")
 }
+
+func TestNoFlagDropsARepeatedValueSilently(t *testing.T) { reference.CheckRepeats(t, rootCommand()) }

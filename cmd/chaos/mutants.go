@@ -16,6 +16,7 @@ import (
 
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/mutation"
+	"lockd/internal/product/commandline"
 )
 
 // mutantSearch is one `chaos mutants`.
@@ -68,6 +69,7 @@ If --only names daemon, transport or client, as in 'daemon/*', their mutants are
 	flags := command.Flags()
 	flags.StringVar(&x.folder, "dir", "mutants", "`directory` with the patches")
 	flags.StringVar(&x.only, "only", "", "use only the patches with these comma-separated `names` or patterns, such as wal-* (default: all)")
+	commandline.Accumulate(flags, "only", commandline.SeparatedBy(","))
 	flags.StringVar(&x.selection.Part, "part", "", "use only part `I/N` of the patches, by a hash of their names; I is any number, and N consecutive ones cover all patches")
 	flags.StringVar(&x.selection.Changed, "changed", "", "use only the patches that differ from this `commit`, or that change a file which does; with --part, use both selections")
 	flags.BoolVar(&x.correct, "correct", false, "use the patches in the subdirectory correct, which are no bugs and must pass")

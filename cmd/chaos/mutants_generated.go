@@ -13,6 +13,7 @@ import (
 
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/mutation"
+	"lockd/internal/product/commandline"
 	"lockd/internal/product/safefile"
 )
 
@@ -30,6 +31,7 @@ func (g *generatedSearch) addFlags(flags *pflag.FlagSet) {
 	flags.IntVar(&g.Count, "generate", 0, "generate this `number` of mutants instead of reading patches; --only then takes their IDs, and --cpu defaults to 45s")
 	flags.StringVar(&g.Seed, "sample", "1", "any `text`, such as a commit's hash, that decides which mutants are generated")
 	flags.StringVar(&g.Profiles, "profile", "", "run generated mutants or correct changes only in this comma-separated `list` of profiles (default: all)")
+	commandline.Accumulate(flags, "profile", commandline.SeparatedBy(","))
 	flags.BoolVar(&g.SkipTests, "skip-tests", false, "let generated mutants face only the simulator, and not the package tests")
 	flags.StringVar(&g.json, "json", "", "write each generated mutant with its result to this `file`, and update it after each result")
 	flags.StringVar(&g.EarlierFile, "survivors", "", "search again for the mutants in this `file` of --json that nothing has killed")

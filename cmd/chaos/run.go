@@ -12,6 +12,7 @@ import (
 
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/report"
+	"lockd/internal/product/commandline"
 	"lockd/sim"
 )
 
@@ -73,9 +74,10 @@ With --ledger, the command runs seeds that the file does not have yet, and adds 
 }
 
 func addSeedPlanFlags(flags *pflag.FlagSet, p *campaign.SeedPlan) {
-	// These are not list flags: a flag that is given twice replaces the list, and does not add to it.
 	flags.StringVar(&p.Profiles, "profile", sim.Profiles()[0].Name, "profile of the runs, or all for a mix of every profile that must pass; the seeds rotate through a comma-separated list")
+	commandline.Accumulate(flags, "profile", commandline.SeparatedBy(","))
 	flags.StringVar(&p.NodeCounts, "nodes", "", "number of members, 1 to 9; the seeds rotate through a comma-separated list (default: the profile's)")
+	commandline.Accumulate(flags, "nodes", commandline.SeparatedBy(","))
 	addSizeFlags(flags, &p.WorldOptions)
 	flags.Uint64Var(&p.Seeds, "seeds", 100, "total number of seeds, over all shards")
 	flags.Uint64Var(&p.From, "from", 1, "the first seed; 0x... is hexadecimal")

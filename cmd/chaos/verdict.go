@@ -56,6 +56,9 @@ func addProgressAndVerdicts(parent *cobra.Command) {
 	for _, command := range parent.Commands() {
 		if run := command.RunE; run != nil && command.GroupID != "" {
 			command.RunE = func(command *cobra.Command, arguments []string) error {
+				for _, warning := range commandline.RepeatWarnings(command.Flags()) {
+					warn("%s", warning)
+				}
 				if err := checkOutputs(command.Flags(), arguments); err != nil {
 					return err
 				}

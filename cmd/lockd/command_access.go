@@ -15,8 +15,9 @@ import (
 )
 
 func newAccess() *cobra.Command {
-	return newGroup("access", "Add a team, test access rules, and show rights and usage", "lockd access whoami",
-		newAccessAdd(), newAccessExport(), newAccessTest(), newAccessWhoAmI(), newAccessUsage(), newAccessDisable())
+	return newGroup("access", "Add and remove teams, test rules, and show rights and usage", "lockd access whoami",
+		newAccessAdd(), newAccessRemove(), newAccessRotate(),
+		newAccessExport(), newAccessTest(), newAccessWhoAmI(), newAccessUsage(), newAccessDisable())
 }
 
 func newAccessTest() *cobra.Command {

@@ -32,19 +32,29 @@ func TestANewTeamHoldsALockAfterOneCommand(t *testing.T) {
 	require.EqualValues(t, 0o600, secret.Mode().Perm())
 }
 
+func refusesAndChangesNothing(t *testing.T, line, cause string) {
+	t.Helper()
+	before, got := filesBelow(t, "."), lockd(nil, strings.Fields(line)...)
+	require.Equal(t, exitUsage, got.code, line)
+	require.Contains(t, got.errors, cause)
+	require.Equal(t, before, filesBelow(t, "."))
+}
+
+func TestATeamGetsAllItsPrefixes(t *testing.T) {
+	t.Chdir(t.TempDir())
+	succeed(t, "setup a --into .")
+	succeed(t, "access add x --prefix a --prefix b/,c")
+	require.Contains(t, filesBelow(t, ".")["member-1/access.yaml"], `prefixes: ["a/", "b/", "c/"]`)
+}
+
 func TestATeamThatIsRefusedChangesNothing(t *testing.T) {
 	t.Chdir(t.TempDir())
 	succeed(t, "setup a b c")
-	refuses := func(arguments, cause string) {
-		before, got := filesBelow(t, "."), lockd(nil, strings.Fields("access add "+arguments)...)
-		require.Equal(t, exitUsage, got.code, arguments)
-		require.Contains(t, got.errors, cause)
-		require.Equal(t, before, filesBelow(t, "."))
-	}
+	refuses := func(arguments, cause string) { refusesAndChangesNothing(t, "access add "+arguments, cause) }
 	for arguments, cause := range map[string]string{
 		"web*": "can't be the name", "../x": "can't be the name", "member/x": "can't be the name", ".": "can't be the name",
 		"admin": "already matches", "ca": "exists", "a,b": "single identity", "x --prefix a/*": "not a pattern",
-		"x --quota 0": "--quota", "x --into elsewhere": "--into",
+		"x --prefix a,,b": "empty", "x --quota 0": "--quota", "x --into elsewhere": "--into",
 	} {
 		refuses(arguments, cause)
 	}

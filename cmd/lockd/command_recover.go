@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/daemon"
+	"lockd/internal/product/commandline"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/wal"
@@ -86,6 +87,7 @@ func newClusterCommand(command *cobra.Command, examine func(path string) (*daemo
 	var s newClusterFlags
 	flags := command.Flags()
 	flags.Var(&s.members, "members", "`members` of the new cluster, as in 1,2,3 or, with addresses, 1=10.0.0.1:7401,2=10.0.0.2:7401; required")
+	commandline.Accumulate(flags, "members", joinMembers)
 	flags.StringVar(&s.into, "into", "", "new or empty `directory`, which gets a subdirectory for each member; required")
 	flags.Uint64Var(&s.above, "above", 0, "also exceed the tokens of the cluster that granted this `token`; needed if the cluster was recovered or restored since this data was written, even from the same backup")
 	flags.StringVar(&s.confirm, "confirm", "", "the `identity` of the cluster or snapshot, which the command prints without this flag")

@@ -107,6 +107,7 @@ func newServeFlags(command *cobra.Command) *serveFlags {
 	flags.Var(&s.id, "id", "this member's `ID` in --peers; required")
 	flags.StringVar(&s.data, "data", "", "data `directory`, created if it does not exist; required")
 	flags.StringVar(&s.peers, "peers", "", "all members, including this one, as `ID=HOST:PORT,...`; required")
+	commandline.Accumulate(flags, "peers", joinMembers)
 	flags.BoolVar(&s.join, "join", false, "join a running cluster instead of bootstrapping a new one, if --data is empty")
 	flags.BoolVar(&s.awaitInit, "await-init", false, "if all members are empty, wait for lockd init instead of bootstrapping a cluster")
 	flags.BoolVar(&s.autoJoin, "auto-join", false, "if --data is empty and the cluster exists, ask to be admitted, in place of a silent member with this ID if there is one; set it on all members")

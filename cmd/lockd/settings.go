@@ -39,6 +39,7 @@ func applySettings(command *cobra.Command, environment []string) error {
 	s := source{file: configFile(command, environment)}
 	var warnings []string
 	s.variables, warnings = readVariables(environment, known)
+	warnings = append(warnings, commandline.RepeatWarnings(command.Flags())...)
 	var err error
 	if s.file != "" {
 		if s.keys, err = readFile(s.file, known); err != nil {

@@ -169,6 +169,17 @@ func (m *memberAddresses) Set(text string) error {
 	return nil
 }
 
+// joinMembers is the commandline.Join of lists of members. A list that names a member again is meant as an override.
+func joinMembers(earlier, later string) (string, bool) {
+	id := func(item string) string { return strings.Split(item, "=")[0] }
+	for _, item := range addresslist.Split(later) {
+		if slices.ContainsFunc(addresslist.Split(earlier), func(other string) bool { return id(other) == id(item) }) {
+			return "", false
+		}
+	}
+	return earlier + "," + later, true
+}
+
 // parseNumber reads an argument that is a token, a session or a member.
 func parseNumber(what, text string) (uint64, error) {
 	number, err := strconv.ParseUint(text, 10, 64)

@@ -88,6 +88,9 @@ runs:
         echo "junit=$junit" >>"$GITHUB_OUTPUT"
         go build -o "$RUNNER_TEMP/chaos" ./cmd/chaos
         echo "text=$RUNNER_TEMP/$name.txt" >>"$GITHUB_OUTPUT"
+        # The arguments override the inputs, but chaos would join two lists.
+        [[ $ARGUMENTS != *--profile* ]] || PROFILE=
+        [[ $ARGUMENTS != *--nodes* ]] || NODES=
         # With exec, the signal of a cancelled job reaches chaos, which then writes its reports.
         # The arguments are words, so they stand without quotes.
         exec "$RUNNER_TEMP/chaos" run --seeds "$SEEDS" --from "${FROM:-0x${GITHUB_SHA:0:12}}" --profile "$PROFILE" --nodes "$NODES" \

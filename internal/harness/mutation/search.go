@@ -146,7 +146,7 @@ func (m Mutant) target() target {
 // hunt runs seeds, or the explorer, until the bug shows or the budget is spent. The flags that the patch names stand
 // last, so they count.
 func (s search) hunt(ctx context.Context, mutated program, from uint64) (Detection, error) {
-	arguments := append(runSeeds("swarm", from, s.Published.maxSeeds(s.mutant.Name)), "--cpu", s.CPULimit.String())
+	arguments := append(s.runSeeds("swarm", from, s.Published.maxSeeds(s.mutant.Name)), "--cpu", s.CPULimit.String())
 	if s.mutant.breaksGuarantee() {
 		arguments = append(arguments, "--oracle", string(sim.Guarantees))
 	}
@@ -165,7 +165,7 @@ func (s search) try(ctx context.Context, changed program, from uint64) (Detectio
 	if s.mutant.namesWorkload() {
 		return s.runWorkload(ctx, changed, from, s.Seeds)
 	}
-	run, err := changed.simulate(ctx, limit{}, append(runSeeds(s.Profiles, from, s.Seeds), s.mutant.flags...)...)
+	run, err := changed.simulate(ctx, limit{}, append(s.runSeeds(s.Profiles, from, s.Seeds), s.mutant.flags...)...)
 	d := s.mutant.judge(run.summary)
 	if err != nil || d.Caught || s.Seeds < shortRun {
 		return d, err
@@ -174,8 +174,12 @@ func (s search) try(ctx context.Context, changed program, from uint64) (Detectio
 }
 
 // runSeeds are the arguments with which chaos runs seeds on one processor until one fails.
-func runSeeds(profiles string, from, seeds uint64) []string {
-	return []string{"run", "--stop", "--jobs", "1", "--profile", profiles, "--from", fmt.Sprint(from), "--seeds", fmt.Sprint(seeds)}
+func (s search) runSeeds(profiles string, from, seeds uint64) []string {
+	arguments := []string{"run", "--stop", "--jobs", "1", "--from", fmt.Sprint(from), "--seeds", fmt.Sprint(seeds)}
+	if slices.Contains(s.mutant.flags, "--profile") { // a second one would add to the profiles of the patch
+		return arguments
+	}
+	return append(arguments, "--profile", profiles)
 }
 
 // breaksGuarantee reports whether a simulated cluster must show the bug by a broken guarantee. The oracles that notice

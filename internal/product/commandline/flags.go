@@ -32,7 +32,7 @@ type alias struct {
 
 func (a alias) Set(text string) error {
 	a.current.Changed = true
-	return a.Value.Set(text)
+	return a.current.Value.Set(text)
 }
 
 // Choice is the value of a flag that takes one of a few words.

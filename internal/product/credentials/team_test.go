@@ -23,17 +23,17 @@ func TestATeamIsAddedToAFileAsPeopleSaveItAndNothingIsRemoved(t *testing.T) {
 		"JSON":           `{"rules": [{"identities": ["cert:ädmin"], "rights": ["manage"]}], "quotas": []}`,
 		"with key files": "secrets:\n" + secretItem("ci", "one") + oneRule,
 	} {
-		edited, _, err := Team{Name: "007", Secret: "hidden", Quota: 5}.AddTo(writeRules(t, text))
+		edited, err := Team{Name: "007", Secret: "hidden", Quota: 5}.AddTo(writeRules(t, text))
 		require.NoError(t, err, name)
-		require.Equal(t, name == "JSON", json.Valid(edited))
-		policy := policyOf(t, string(edited))
+		require.Equal(t, name == "JSON", json.Valid(edited.Content))
+		policy := policyOf(t, string(edited.Content))
 		require.NoError(t, refusal(policy, "hidden", now))
 		require.NotNil(t, policy.Rules.Find("secret:007", access.Lock, "007/a"))
 		require.Nil(t, policy.Rules.Find("secret:007", access.Lock, "0071"))
 		require.Equal(t, access.Quota{Sessions: 5, Locks: 5, Waiters: 5}, policy.Rules.QuotaOf("secret:007"))
 
 		missing := decode([]byte(text))
-		for _, b := range edited {
+		for _, b := range edited.Content {
 			missing = strings.TrimPrefix(missing, string([]byte{b}))
 		}
 		require.Empty(t, missing, name)
@@ -42,10 +42,10 @@ func TestATeamIsAddedToAFileAsPeopleSaveItAndNothingIsRemoved(t *testing.T) {
 
 func TestATeamKeepsTheDefaultQuotaAndCommentsKeepTheirPlaces(t *testing.T) {
 	quotas := "\n# For all.\nquotas:\n  - {identities: 'cert:*', locks: 7} # few\n"
-	edited, _, err := Team{Name: "a", Prefix: "teams/a"}.AddTo(writeRules(t, adminRule+quotas))
+	edited, err := Team{Name: "a", Prefixes: []string{"teams/a"}}.AddTo(writeRules(t, adminRule+quotas))
 	require.NoError(t, err)
 	require.Equal(t, adminRule+"\n  - identities: [\"cert:a\"]\n    rights: [\"lock\", \"see\"]\n    prefixes: [\"teams/a/\"]\n"+
-		quotas+"\n  - identities: [\"cert:a\"]\n    sessions: 10000\n    locks: 7\n    waiters: 10000\n", string(edited))
+		quotas+"\n  - identities: [\"cert:a\"]\n    sessions: 10000\n    locks: 7\n    waiters: 10000\n", string(edited.Content))
 }
 
 func TestATeamGetsNothingOfAnother(t *testing.T) {
@@ -53,9 +53,9 @@ func TestATeamGetsNothingOfAnother(t *testing.T) {
 	for cause, team := range map[string]Team{
 		"already matches cert:web-2": {Name: "web-2"}, "already gives out": {Name: "teams"}, "already named": {Name: "old", Secret: "new"},
 	} {
-		_, _, err := team.AddTo(path)
+		_, err := team.AddTo(path)
 		require.ErrorContains(t, err, cause)
 	}
-	_, _, err := Team{Name: "a"}.AddTo(writeRules(t, "rules: {identities: cert:admin, rights: manage}"))
-	require.ErrorContains(t, err, "can't be extended")
+	_, err := Team{Name: "a"}.AddTo(writeRules(t, "rules: {identities: cert:admin, rights: manage}"))
+	require.ErrorContains(t, err, "can't be edited")
 }

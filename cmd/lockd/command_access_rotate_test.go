@@ -1,0 +1,42 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/fixture"
+)
+
+func TestALockOutlastsARotationAndTheOldSecretDoesNot(t *testing.T) {
+	t.Parallel()
+	into, grpcPort, _ := serveFromSetup(t)
+	admin, video := filepath.Join(into, "admin", configName), filepath.Join(into, "video", configName)
+	pointAt(t, admin, "127.0.0.1:"+grpcPort)
+	succeed(t, "list --timeout 1m --config "+admin)
+	accepted := func() bool { return lockd(nil, "list", "--config", video).code == 0 }
+	succeed(t, "access add video --secret --into "+into)
+	await(t, accepted)
+	succeed(t, "acquire video/a --ttl 1h --config "+video)
+	old, err := os.ReadFile(filepath.Join(into, "video", secretName))
+	require.NoError(t, err)
+
+	succeed(t, "access rotate video --into "+into)
+	await(t, accepted)
+	leaked := fixture.WriteFile(t, t.TempDir(), "leaked", old)
+	require.Equal(t, exitDenied, lockd(nil, "list", "--config", video, "--credential-file", leaked).code)
+	succeed(t, "release video/a 1 --config "+video)
+}
+
+func TestARotationNeedsNoCopyOfTheOldSecret(t *testing.T) {
+	t.Chdir(t.TempDir())
+	succeed(t, "setup a --into .")
+	succeed(t, "access add video --secret")
+	require.NoError(t, os.RemoveAll("video"))
+	succeed(t, "access rotate secret:video")
+	secret, err := os.Stat("video/" + secretName)
+	require.NoError(t, err)
+	require.EqualValues(t, 0o600, secret.Mode().Perm())
+}
