@@ -2,6 +2,7 @@
 #
 # "lockd setup HOST1 HOST2 HOST3" writes this file, the access rules and the certificates for each machine. To write it
 # yourself, see "man lockd-serve": every flag is a key. Then run "systemctl enable --now lockd".
+# After a later edit, "systemctl reload lockd" checks this file, and a restart applies it.
 
 # lockd.service may write only here.
 data: /var/lib/lockd
