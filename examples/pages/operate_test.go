@@ -25,6 +25,8 @@ type operatorPage struct {
 }
 
 var operatorPages = []operatorPage{
+	{name: "operate/certificates.md"},
+	{name: "operate/deploy.md"},
 	{name: "operate/members.md"},
 }
 
