@@ -77,6 +77,7 @@ func (d *Daemon) startGatekeeper() {
 		saved = filepath.Join(d.config.Directory, savedKeysName)
 	}
 	g.keys = credentials.NewKeyFetcher(saved, d.logger)
+	g.keys.OwnsDirectory = d.ownsDirectory
 	g.files.FetchKeys(g.keys)
 	d.writers.Go(func() { g.keys.Run(d.closing) })
 	go g.follow(d.closing)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
 	"sync"
@@ -30,7 +31,8 @@ type Daemon struct {
 	logger          *slog.Logger
 	logQueue        *logqueue.Queue
 	log             *wal.Log
-	incarnation     uint64 // of the data directory
+	directory       fs.FileInfo // in which the log was opened; nil with Config.Files
+	incarnation     uint64      // of the data directory
 	formation       *sharedFormation
 	peerAddresses   *peerAddresses
 	clientAddresses *clientAddresses

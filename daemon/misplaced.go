@@ -28,11 +28,8 @@ func (c *Config) checkPlacement() error {
 	if err != nil {
 		return err
 	}
-	parent := filepath.Dir(directory)
-	for _, recovered := range []string{directory, parent, filepath.Dir(parent)} {
-		if _, err := os.Lstat(filepath.Join(recovered, unfinishedRecovery)); err == nil {
-			return fmt.Errorf("a recovery into %s has not finished: empty that directory, and run it again", recovered)
-		}
+	if recovered := findUnfinishedRecovery(directory); recovered != "" {
+		return fmt.Errorf("a recovery into %s has not finished: empty that directory, and run it again", recovered)
 	}
 	entries, _ := os.ReadDir(directory) // opening the log reports an error
 	posing := backupsAsLogFiles(directory, entries)
@@ -48,6 +45,17 @@ func (c *Config) checkPlacement() error {
 		return err // with AutoJoin it may find a cluster to join; checkBootstrap decides if it finds none
 	}
 	return backupfile.Check(directory)
+}
+
+// findUnfinishedRecovery returns the target of an unfinished recovery that includes an absolute path, or "".
+func findUnfinishedRecovery(directory string) string {
+	parent := filepath.Dir(directory)
+	for _, recovered := range []string{directory, parent, filepath.Dir(parent)} {
+		if _, err := os.Lstat(filepath.Join(recovered, unfinishedRecovery)); err == nil {
+			return recovered
+		}
+	}
+	return ""
 }
 
 // checkBootstrap refuses to bootstrap a cluster beside a backup, which may have been copied since the member started.

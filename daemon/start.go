@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -69,20 +70,26 @@ func (c *Config) checkDirectory(recovered wal.Recovered) error {
 	return nil
 }
 
-func (d *Daemon) openLog() (wal.Recovered, error) {
-	files := d.config.Files
-	if files == nil {
-		if err := d.config.checkPlacement(); err != nil {
-			return wal.Recovered{}, fmt.Errorf("data directory %s: %w", d.config.Directory, err)
-		}
-		if err := makeDirectory(d.config.Directory, syncDirectory); err != nil {
-			return wal.Recovered{}, fmt.Errorf("data directory: %w", err)
-		}
-		files = wal.OS(d.config.Directory)
+// openFiles opens the log in Config.Files, or else in the data directory.
+func (d *Daemon) openFiles() (_ *wal.Log, _ wal.Recovered, err error) {
+	options := wal.Options{Member: d.config.Member, Incarnation: randomNonzero(), SegmentSize: d.config.Limits.SegmentBytes}
+	if d.config.Files != nil {
+		return wal.Open(d.config.Files, options)
 	}
-	log, recovered, err := wal.Open(files, wal.Options{
-		Member: d.config.Member, Incarnation: randomNonzero(), SegmentSize: d.config.Limits.SegmentBytes,
-	})
+	if err := d.config.checkPlacement(); err != nil {
+		return nil, wal.Recovered{}, err
+	}
+	if err := makeDirectory(d.config.Directory, syncDirectory); err != nil {
+		return nil, wal.Recovered{}, err
+	}
+	if d.directory, err = os.Stat(d.config.Directory); err != nil {
+		return nil, wal.Recovered{}, err
+	}
+	return wal.OpenWatched(d.config.Directory, options)
+}
+
+func (d *Daemon) openLog() (wal.Recovered, error) {
+	log, recovered, err := d.openFiles()
 	if err != nil {
 		return recovered, fmt.Errorf("data directory %s: %w", d.config.Directory, err)
 	}
@@ -127,6 +134,7 @@ func (d *Daemon) serve(node *server.Server) {
 	d.serveHTTP()
 	d.loops.Go(d.dialMembers)
 	d.loops.Go(d.reportMoves)
+	d.watchDirectory()
 
 	if node != nil {
 		d.startLoop(node)

@@ -30,6 +30,7 @@
 //	0000000000000001.segment   records, in sectors; see sector.go and record.go
 //	snapshot-00000000000000a0  a snapshot, by its index; the two newest are kept
 //	successor                  the cluster that goes on in place of this one; Open refuses from then on
+//	log.incomplete             the end of the log was taken away while it was in use; Open refuses
 //	*.new                      being written; deleted by the next Open
 //	LOCK                       locked by the process that has the directory
 //
@@ -170,6 +171,17 @@
 // back to; if the state has not changed since, the same snapshot is written again. Damaged segments, and those before
 // them, go when any intact snapshot covers them, not only when the older one does. If the member restarts before the
 // replacement, Open finds the damage, and the member recovers the entries from the others.
+//
+// # When files are taken away while the log is in use
+//
+// A member whose files are deleted still has everything in memory, and an exit would destroy that. So a log from
+// OpenWatched goes on, and Log.Check reports the loss. It holds a handle of its directory, and stays durable when the
+// directory is moved or hidden. It never writes to another directory that takes the path. If its own is deleted, or
+// holds another identity, new files are discarded. Sync promises nothing for a segment that is deleted or discarded.
+//
+// Open notices a lost file by the records after it. Nothing follows the segment in use, so an old copy of that one
+// would pass for the whole log. Check and Close therefore create log.incomplete, which stays until all files that the
+// log needs are intact again. A crash before the next Check leaves no such file. OpenSalvage ignores it.
 //
 // # What Open does
 //

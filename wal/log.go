@@ -251,6 +251,7 @@ func (l *Log) flush() error {
 	l.tail.end += int64(len(l.pending))
 	l.pending = l.pending[:0]
 	l.synced, l.replacedAt = l.sequence, 0
+	noteCommitted(l.tail.file, l.tail.end)
 	return nil
 }
 
@@ -397,6 +398,10 @@ func (l *Log) reseal(oldest *segment) {
 // Close releases the directory. It does not fsync.
 func (l *Log) Close() error {
 	var errs []error
+	if watched, is := l.directory.(*watchedDirectory); is {
+		defer watched.release()
+		errs = append(errs, watched.checkAtClose())
+	}
 	for _, s := range []*segment{l.tail, l.next} {
 		if s != nil && s.file != nil {
 			errs = append(errs, s.file.Close())

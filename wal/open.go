@@ -114,6 +114,10 @@ func checkedIdentity(directory FS, options Options, files files) (Identity, *Dam
 	if files.retired {
 		return Identity{}, nil, false, retired(directory)
 	}
+	if files.incomplete {
+		const reason = "its end was deleted or replaced while the member ran, as the file " + incompleteFile + " says"
+		return Identity{}, nil, false, &DamageError{File: "the log", Reason: reason}
+	}
 	identity, damaged, found, err := readIdentity(directory)
 	switch {
 	case err != nil:
@@ -228,10 +232,11 @@ func (l *Log) resumeTail(reading *recovery, under base) error {
 
 // files are the names in the directory, sorted by kind and number.
 type files struct {
-	segments  []uint32
-	snapshots []raft.Index
-	leftovers []string
-	retired   bool
+	segments   []uint32
+	snapshots  []raft.Index
+	leftovers  []string
+	retired    bool
+	incomplete bool
 }
 
 func list(directory FS) (files, error) {
@@ -249,6 +254,8 @@ func list(directory FS) (files, error) {
 			found.leftovers = append(found.leftovers, name)
 		} else if name == successorFile {
 			found.retired = true
+		} else if name == incompleteFile {
+			found.incomplete = true
 		}
 	}
 	return found, nil

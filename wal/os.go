@@ -6,19 +6,40 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 )
 
 // OS returns the directory as an FS of the operating system. The directory must exist.
-func OS(directory string) FS { return osDirectory(directory) }
+func OS(directory string) FS { return osDirectory{directory, byPath(directory)} }
 
 // lockFile is the file whose advisory lock stands for the directory. List leaves it out.
 const lockFile = "LOCK"
 
-type osDirectory string
+type osDirectory struct {
+	name  string
+	files resolver
+}
 
-func (d osDirectory) path(name string) string { return filepath.Join(string(d), name) }
+// resolver finds the files of a directory. An *os.Root follows a directory that is moved, and byPath does not.
+type resolver interface {
+	OpenFile(name string, flag int, mode os.FileMode) (*os.File, error)
+	Rename(from, to string) error
+	Remove(name string) error
+}
+
+type byPath string
+
+func (p byPath) path(name string) string      { return filepath.Join(string(p), name) }
+func (p byPath) Rename(from, to string) error { return os.Rename(p.path(from), p.path(to)) }
+func (p byPath) Remove(name string) error     { return os.Remove(p.path(name)) }
+
+func (p byPath) OpenFile(name string, flag int, mode os.FileMode) (*os.File, error) {
+	return os.OpenFile(p.path(name), flag, mode)
+}
+
+func (d osDirectory) path(name string) string { return filepath.Join(d.name, name) }
 
 func (d osDirectory) Lock() (io.Closer, error) {
 	file, err := os.OpenFile(d.path(lockFile), os.O_RDWR|os.O_CREATE, 0o600)
@@ -33,14 +54,18 @@ func (d osDirectory) Lock() (io.Closer, error) {
 		return nil, closeErr
 	}
 	if errors.Is(err, syscall.EWOULDBLOCK) {
-		return nil, fmt.Errorf("%s: %w", string(d), ErrInUse)
+		return nil, fmt.Errorf("%s: %w", d.name, ErrInUse)
 	}
 	return nil, fmt.Errorf("lock %s: %w", d.path(lockFile), err)
 }
 
 func (d osDirectory) List() ([]string, error) {
-	entries, err := os.ReadDir(string(d)) // sorted by name
+	directory, err := d.files.OpenFile(".", os.O_RDONLY, 0)
 	if err != nil {
+		return nil, err
+	}
+	entries, err := directory.ReadDir(0)
+	if err := errors.Join(err, directory.Close()); err != nil {
 		return nil, err
 	}
 	var names []string
@@ -49,6 +74,7 @@ func (d osDirectory) List() ([]string, error) {
 			names = append(names, entry.Name())
 		}
 	}
+	slices.Sort(names)
 	return names, nil
 }
 
@@ -61,7 +87,7 @@ func (d osDirectory) Open(name string) (File, error) {
 }
 
 func (d osDirectory) open(name string, flag int) (File, error) {
-	file, err := os.OpenFile(d.path(name), flag, 0o600)
+	file, err := d.files.OpenFile(name, flag, 0o600)
 	if err != nil {
 		return nil, asDiskFull(err)
 	}
@@ -72,13 +98,13 @@ func (d osDirectory) open(name string, flag int) (File, error) {
 }
 
 func (d osDirectory) Rename(from, to string) error {
-	return asDiskFull(os.Rename(d.path(from), d.path(to)))
+	return asDiskFull(d.files.Rename(from, to))
 }
 
-func (d osDirectory) Remove(name string) error { return asDiskFull(os.Remove(d.path(name))) }
+func (d osDirectory) Remove(name string) error { return asDiskFull(d.files.Remove(name)) }
 
 func (d osDirectory) SyncDir() error {
-	directory, err := os.Open(string(d))
+	directory, err := d.files.OpenFile(".", os.O_RDONLY, 0)
 	if err != nil {
 		return err
 	}

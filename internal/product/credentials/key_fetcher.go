@@ -30,6 +30,9 @@ const (
 // KeyFetcher fetches the keys of the issuers that have an address. Each has a goroutine of its own, so that no call and
 // no other issuer waits for it. Create one with NewKeyFetcher, and give it to Reloader.FetchKeys.
 type KeyFetcher struct {
+	// OwnsDirectory, if set before Run, puts saving off while the file's path leads into somebody else's directory.
+	OwnsDirectory func() bool
+
 	file    string // keeps the keys for the next process; empty: none does
 	logger  *slog.Logger
 	fetch   func(keyAddress, context.Context) (string, error)

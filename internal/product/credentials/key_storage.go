@@ -47,6 +47,9 @@ func (f *KeyFetcher) save() (saved bool) {
 	if f.file == "" {
 		return true
 	}
+	if f.OwnsDirectory != nil && !f.OwnsDirectory() {
+		return false
+	}
 	content, err := json.Marshal(f.keySets())
 	if stored, _ := os.ReadFile(f.file); err == nil && !bytes.Equal(stored, content) {
 		err = safefile.Write(f.file, 0o600, func(file io.Writer) error {

@@ -1,0 +1,147 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+
+	"lockd/internal/product/safefile"
+)
+
+// incompleteFile is empty. While it is there, Open refuses the directory.
+const incompleteFile = "log.incomplete"
+
+// Check compares the directory of a log from OpenWatched with what the log has written. It returns lost if the path no
+// longer leads to those files, and otherwise unusable if something else may make the next Open fail. Both are nil for
+// other logs. Check is for one goroutine at a time, which may be another one than the log's.
+func (l *Log) Check() (lost, unusable error) {
+	w, is := l.directory.(*watchedDirectory)
+	if !is {
+		return nil, nil
+	}
+	switch lost, displaced := w.checkFiles(), w.isDisplaced(); {
+	case displaced && lost != nil:
+		return errors.New("its data directory was deleted or replaced"), nil
+	case displaced:
+		return errors.New("its data directory was moved or hidden"), nil
+	case lost != nil:
+		return lost, nil
+	}
+	return nil, w.checkUsable()
+}
+
+// isDisplaced reports whether the path is known to lead to another directory, or to none.
+func (w *watchedDirectory) isDisplaced() bool {
+	found, err := os.Stat(w.name)
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+	}
+	own, err := w.handle.Stat()
+	return err == nil && !os.SameFile(own, found)
+}
+
+// needed returns the files that the next Open relies on.
+func (w *watchedDirectory) needed() map[string]*expectedFile {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	files := maps.Clone(w.expected)
+	maps.DeleteFunc(files, func(name string, f *expectedFile) bool { return f == nil || strings.HasSuffix(name, newSuffix) })
+	return files
+}
+
+// checkFiles returns the fault of one file. It prefers the identity, whose name stays while the log goes on.
+func (w *watchedDirectory) checkFiles() (lost error) {
+	files, incomplete := w.needed(), false
+	for name, f := range files {
+		if found, err := w.inspect(name, f); err == nil { // an error, such as a lack of descriptors, proves nothing
+			f.fault = found
+		}
+	}
+	current := w.needed() // the log may have removed or replaced files meanwhile
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if f := files[name]; f.fault != noFault && f == current[name] {
+			incomplete = incomplete || f.writing.Load() && f.fault != wasOverwritten
+			if lost == nil || name == identityFile {
+				lost = fmt.Errorf("its data file %s was %s", name, f.fault)
+			}
+		}
+	}
+	w.markerMutex.Lock()
+	defer w.markerMutex.Unlock()
+	if !w.closed && (incomplete || lost == nil) {
+		_ = w.setIncomplete(incomplete) // the next check tries again, and so does Close
+	}
+	return lost
+}
+
+// checkAtClose finds a loss of the log's end since the last Check.
+func (w *watchedDirectory) checkAtClose() error {
+	w.markerMutex.Lock()
+	defer w.markerMutex.Unlock()
+	w.closed = true
+	for name, f := range w.needed() {
+		if found, _, _ := w.locate(name, f); found != noFault && f.writing.Load() {
+			return w.setIncomplete(true)
+		}
+	}
+	return nil
+}
+
+func (w *watchedDirectory) setIncomplete(incomplete bool) error {
+	if _, err := w.root.Lstat(incompleteFile); incomplete == (err == nil) {
+		return nil
+	}
+	return w.change(func() error {
+		if incomplete {
+			return replaceFile(w.osDirectory, incompleteFile, 0, func(File) error { return nil })
+		}
+		return removeDurably(w.osDirectory, incompleteFile)
+	})
+}
+
+// checkUsable returns what may make Open fail, though all files of the log are there.
+func (w *watchedDirectory) checkUsable() error {
+	for _, name := range append([]string{".", lockFile}, slices.Sorted(maps.Keys(w.needed()))...) {
+		if err := safefile.Writable(w.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("%w: correct the owner, the permissions or the mount", err)
+		}
+	}
+	entries, _ := os.ReadDir(w.name) // it is readable, so an error says nothing about the next Open
+	for _, entry := range entries {
+		if entry.Name() == successorFile {
+			return fmt.Errorf("%s says that its cluster was recovered as another one: if so, stop it for good", w.path(successorFile))
+		}
+		if w.isStray(entry) {
+			return fmt.Errorf("%s would be taken for a part of its log: move that away", w.path(entry.Name()))
+		}
+	}
+	if w.log.Full() || lacksSpace(w.name, w.log.segmentSize) {
+		return errors.New("its disk has no space for another segment of the log: free some")
+	}
+	if found, replaced := w.log.Rot(); found > replaced {
+		return errors.New("a file of its log is corrupt: wait until a new snapshot has replaced it")
+	}
+	return nil
+}
+
+// isStray reports whether somebody else has created something under a name that the log uses.
+func (w *watchedDirectory) isStray(entry fs.DirEntry) bool {
+	name := entry.Name()
+	_, isSegment := segmentNumber(name)
+	_, isSnapshot := snapshotIndex(name)
+	if !isSegment && !isSnapshot {
+		return entry.IsDir() && (name == lockFile || isLeftover(name))
+	}
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	if _, own := w.expected[name]; own {
+		return false
+	}
+	_, err := w.root.Lstat(name) // the log may have removed it since it was listed
+	return err == nil
+}

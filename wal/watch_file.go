@@ -1,0 +1,81 @@
+package wal
+
+import (
+	"io"
+	"io/fs"
+	"sync/atomic"
+)
+
+// expectedFile is what a name in a watched directory should lead to. The writer sets the atomic fields after each
+// operation, so that they never say more than the file holds.
+type expectedFile struct {
+	inode    fs.FileInfo  // nil: the file was discarded
+	segment  uint32       // its number; zero: it is no segment
+	size     atomic.Int64 // reserved
+	end      atomic.Int64 // of a segment's records, which never change
+	modified atomic.Int64 // the modification time at which the content was last known, in nanoseconds
+	writing  atomic.Bool  // the log has it open
+	direct   atomic.Bool  // it is written past the page cache
+
+	// The fields below belong to Check.
+	fault       fault // as last found
+	overwritten bool  // the result of the last pass
+	pass        *pass // nil: none is under way
+	checkedEnd  int64 // end, at the last check
+}
+
+func newExpectedFile(name string, info fs.FileInfo, end int64) *expectedFile {
+	f := &expectedFile{inode: info}
+	f.segment, _ = segmentNumber(name)
+	f.size.Store(info.Size())
+	f.end.Store(end)
+	f.modified.Store(info.ModTime().UnixNano())
+	return f
+}
+
+// watchedFile keeps an expectedFile up to date. It adds no system call and no lock to a write.
+type watchedFile struct {
+	*osFile
+	expected *expectedFile
+}
+
+func watchFile(file *osFile, expected *expectedFile) *watchedFile {
+	expected.writing.Store(true)
+	expected.direct.Store(file.direct != nil && !file.noDirect)
+	return &watchedFile{file, expected}
+}
+
+func (f *watchedFile) Allocate(size int64) error {
+	err := f.osFile.Allocate(size)
+	if err == nil {
+		f.expected.size.Store(size)
+	}
+	return err
+}
+
+func (f *watchedFile) Close() error {
+	if info, err := f.Stat(); err == nil {
+		f.expected.modified.Store(info.ModTime().UnixNano())
+	}
+	f.expected.writing.Store(false)
+	return f.osFile.Close()
+}
+
+// noteCommitted tells a watched file that its records are durable up to an offset.
+func noteCommitted(file File, end int64) {
+	if f, is := file.(*watchedFile); is {
+		f.expected.direct.Store(!f.noDirect)
+		f.expected.end.Store(end)
+	}
+}
+
+// discardedFile stands for a file that has no directory to be in. A log that is open never reads what it writes.
+type discardedFile struct{}
+
+func (discardedFile) WriteAt(data []byte, _ int64) (int, error) { return len(data), nil }
+func (discardedFile) ReadAt([]byte, int64) (int, error)         { return 0, io.EOF }
+func (discardedFile) Size() (int64, error)                      { return 0, nil }
+func (discardedFile) Allocate(int64) error                      { return nil }
+func (discardedFile) Uncache(int64, int64) error                { return nil }
+func (discardedFile) Sync() error                               { return nil }
+func (discardedFile) Close() error                              { return nil }

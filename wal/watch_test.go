@@ -1,0 +1,249 @@
+//go:build unix
+
+package wal
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/raft"
+)
+
+// watchedLog is a log in the directory "data", which the test reaches through the symbolic link "link".
+type watchedLog struct {
+	*Log
+	t      *testing.T
+	parent string
+	last   raft.Index
+}
+
+var watchedMembership = raft.Membership{Members: []raft.Member{{ID: 1, Incarnation: 1}}}
+
+func newWatchedLog(t *testing.T) *watchedLog {
+	w := &watchedLog{t: t, parent: t.TempDir(), last: 1}
+	w.shell("mkdir data; ln -s data link")
+	var err error
+	w.Log, _, err = w.openAgain()
+	require.NoError(t, err)
+	_, err = w.Form(ClusterID{1}, watchedMembership)
+	require.NoError(t, err)
+	w.write(8)
+	return w
+}
+
+func (w *watchedLog) openAgain() (*Log, Recovered, error) {
+	log, recovered, err := OpenWatched(filepath.Join(w.parent, "link"), Options{Member: 1, SegmentSize: 8 * sectorSize})
+	if err == nil {
+		w.t.Cleanup(func() { _ = log.Close() })
+	}
+	return log, recovered, err
+}
+
+func (w *watchedLog) shell(script string) string {
+	command := exec.Command("sh", "-ec", script)
+	command.Dir = w.parent
+	output, err := command.CombinedOutput()
+	require.NoError(w.t, err, "%s", output)
+	return string(output)
+}
+
+func (w *watchedLog) write(records int) {
+	for range records {
+		w.last++
+		require.NoError(w.t, w.Append(raft.Record{Sequence: 1, Term: 1, Entries: []raft.Entry{{Index: w.last, Term: 1}}}))
+		require.NoError(w.t, errors.Join(w.Sync(), w.Prepare(), w.Mark()))
+	}
+}
+
+// churn replaces every file: it rolls segments, takes and receives a snapshot, and rewrites the identity.
+func (w *watchedLog) churn() {
+	_, _ = w.Scrub().Step() // it reports a missing file, which must not stop the log
+	w.write(16)
+	require.NoError(w.t, w.SaveSnapshot(raft.Snapshot{Index: w.last, Term: 1, Membership: watchedMembership}))
+	w.last++
+	received := raft.Snapshot{Index: w.last, Term: 1, Membership: watchedMembership, Data: make([]byte, 2*chunkSize)}
+	require.NoError(w.t, w.Append(raft.Record{Sequence: 1, Term: 1, Snapshot: &received, Lease: time.Duration(w.last)}))
+	require.NoError(w.t, errors.Join(w.Sync(), w.Release(w.last)))
+}
+
+func (w *watchedLog) requireLost(text string) {
+	w.t.Helper()
+	lost, _ := w.Check()
+	require.ErrorContains(w.t, lost, text)
+}
+
+// requireWhole restarts the log, which must have all its entries, and no warning before or after.
+func (w *watchedLog) requireWhole() {
+	w.t.Helper()
+	require.NoError(w.t, errors.Join(w.Check()))
+	require.NoError(w.t, w.Close())
+	log, recovered, err := w.openAgain()
+	require.NoError(w.t, err)
+	require.Nil(w.t, recovered.Damaged)
+	require.Equal(w.t, w.last, recovered.Stored.Snapshot.Index+raft.Index(len(recovered.Stored.Entries)))
+	w.Log = log
+	require.NoError(w.t, errors.Join(w.Check()))
+}
+
+// forEachFileFault does each kind of harm to each kind of file. A touch makes up for a file system's coarse clock.
+func forEachFileFault(t *testing.T, test func(w *watchedLog, name string)) {
+	for _, name := range []string{identityFile, snapshotName(1), "0000000000000001.segment", "0000000000000002.segment"} {
+		for harm, script := range map[string]string{
+			"deleted":   "rm $f",
+			"renamed":   "mv $f $f.old",
+			"truncated": ": >$f",
+			"copied":    "cp -p $f copy; mv copy $f",
+			"zeroed":    "dd if=/dev/zero of=$f bs=$(($(wc -c <$f))) count=1 conv=notrunc; touch -t 200101010000 $f",
+			"scribbled": "echo scribble | dd of=$f conv=notrunc; touch -t 200101010000 $f",
+		} {
+			t.Run(name+" "+harm, func(t *testing.T) {
+				w := newWatchedLog(t)
+				w.shell("f=data/" + name + "; " + script)
+				test(w, name)
+			})
+		}
+	}
+}
+
+func TestWatchReportsAFileUntilTheLogHasReplacedIt(t *testing.T) {
+	forEachFileFault(t, func(w *watchedLog, name string) {
+		w.requireLost(name)
+		w.requireLost(name)
+		w.churn()
+		w.requireWhole()
+	})
+}
+
+func TestWatchLetsNoRestartForgetSilently(t *testing.T) {
+	forEachFileFault(t, func(w *watchedLog, _ string) {
+		w.write(1)
+		require.NoError(w.t, w.Close())
+		_, recovered, err := w.openAgain()
+		if _, refused := errors.AsType[*DamageError](err); !refused && recovered.Stored.Damage == nil {
+			require.Len(w.t, recovered.Stored.Entries, int(w.last-1))
+		}
+	})
+}
+
+func TestWatchMarksAnOldCopyOfTheEndBeforeACrash(t *testing.T) {
+	for laterRecords := range 2 {
+		w := newWatchedLog(t)
+		w.shell("cp data/*2.segment old")
+		w.write(1)
+		require.NoError(t, errors.Join(w.Check()))
+		w.shell("cp old data/*2.segment")
+		w.write(laterRecords)
+		w.requireLost("2.segment was replaced")
+		w.shell("cp -R data crashed")
+		crashed := OS(filepath.Join(w.parent, "crashed"))
+		_, _, err := Open(crashed, Options{Member: 1})
+		require.ErrorContains(t, err, incompleteFile)
+		salvage, err := OpenSalvage(crashed)
+		require.NoError(t, err)
+		require.NoError(t, salvage.Close())
+	}
+}
+
+func TestWatchStaysDurableInADirectoryThatIsMoved(t *testing.T) {
+	for away, back := range map[string]string{
+		"mv data away":                           "mv away data",
+		"mv data away; mkdir data":               "rmdir data; mv away data",
+		"mkdir other; rm link; ln -s other link": "rmdir other; rm link; ln -s data link",
+	} {
+		w := newWatchedLog(t)
+		w.shell(away)
+		w.churn()
+		w.requireLost("moved or hidden")
+		w.shell(back)
+		w.requireWhole()
+	}
+}
+
+func TestWatchGoesOnWithoutItsDirectory(t *testing.T) {
+	w := newWatchedLog(t)
+	w.shell("rm -r data")
+	for range 10 {
+		w.churn()
+		w.requireLost("directory was deleted")
+	}
+	require.Less(t, len(w.directory.(*watchedDirectory).expected), 8)
+	require.NoError(t, w.Close())
+	require.Equal(t, "link\n", w.shell("ls"))
+}
+
+func TestWatchLeavesTheFilesOfAnotherNodeAlone(t *testing.T) {
+	for _, empty := range []string{"rm -r data; mkdir data", "rm data/*"} {
+		w := newWatchedLog(t)
+		before := w.shell(empty + "; cp '" + newWatchedLog(t).parent + "'/data/* data; cksum data/*")
+		w.churn()
+		w.requireLost("replaced")
+		require.NoError(t, w.Close())
+		require.Equal(t, before, w.shell("cksum data/*"))
+	}
+}
+
+func TestWatchKeepsASecondProcessOutOfAnEmptiedDirectory(t *testing.T) {
+	w := newWatchedLog(t)
+	w.shell("rm data/*")
+	_, _, err := w.openAgain()
+	require.ErrorIs(t, err, ErrInUse)
+	require.NoError(t, w.Close())
+	_, _, err = w.openAgain()
+	require.ErrorContains(t, err, incompleteFile, "or it could bootstrap a new cluster")
+}
+
+func TestWatchRaisesNoFalseAlarm(t *testing.T) {
+	w := newWatchedLog(t)
+	stop, alarm := make(chan struct{}, 1), make(chan error, 1)
+	go func() {
+		var err error
+		for err == nil && len(stop) == 0 {
+			err = errors.Join(w.Check())
+		}
+		alarm <- err
+	}()
+	const harmless = "touch data/* data/notes.new; chmod g+r data/*; chown -R $(id -u) data; cp -R data backup; ln -f data/* backup"
+	for range 20 {
+		w.churn()
+		w.shell(harmless)
+	}
+	stop <- struct{}{}
+	require.NoError(t, <-alarm)
+	w.requireWhole()
+	w.shell(harmless)
+	w.requireWhole()
+}
+
+func TestWatchReportsWhatElseWouldFailTheNextOpen(t *testing.T) {
+	for says, harm := range map[string]func(*watchedLog){
+		"was recovered":            func(w *watchedLog) { w.shell("touch data/successor") },
+		"9.segment would be taken": func(w *watchedLog) { w.shell("touch data/0000000000000009.segment") },
+		"LOCK would be taken":      func(w *watchedLog) { w.shell("rm data/LOCK; mkdir data/LOCK") },
+		"no space":                 func(w *watchedLog) { w.full.Store(true) },
+		"is corrupt":               func(w *watchedLog) { _ = w.markDamaged(scrubFile{snapshot: 1}, 0, "") },
+		"permission denied": func(w *watchedLog) {
+			if os.Geteuid() == 0 {
+				w.t.Skip("root may write every file")
+			}
+			w.shell("chmod 400 data/identity")
+		},
+	} {
+		t.Run(says, func(t *testing.T) {
+			w := newWatchedLog(t)
+			harm(w)
+			lost, unusable := w.Check()
+			require.NoError(t, lost)
+			require.ErrorContains(t, unusable, says)
+		})
+	}
+}
+
+func TestWatchKeepsDirectWrites(t *testing.T) {
+	require.Implements(t, (*directWriter)(nil), newWatchedLog(t).tail.file)
+}
