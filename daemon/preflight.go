@@ -25,14 +25,18 @@ func (c *Config) preflight(running *Daemon) error {
 	if err := c.validate(); err != nil {
 		return fmt.Errorf("configuration: %w", err)
 	}
-	if running == nil || c.Join || c.Above != 0 {
-		recovered, err := c.peekLog()
-		if err != nil && running == nil {
+	var recovered wal.Recovered
+	if running == nil {
+		var err error
+		if recovered, err = c.peekLog(); err != nil {
 			return fmt.Errorf("data directory %s: %w", c.Directory, err)
 		}
-		if err := c.checkDirectory(recovered); err != nil {
-			return err
-		}
+	} else if c.Join || c.Above != 0 {
+		peeked, _ := preflight.PeekLog(c.Directory, c.Member) // unlike peekLog, it reads no segment into the page cache
+		recovered = peeked.(wal.Recovered)
+	}
+	if err := c.checkDirectory(recovered); err != nil {
+		return err
 	}
 	return c.probeListeners(running)
 }

@@ -28,6 +28,7 @@ const (
 // write from a touch(1).
 type pass struct {
 	Scrub
+	inUse    bool
 	modified int64
 	length   int64
 }
@@ -101,20 +102,30 @@ func (w *watchedDirectory) inspectIdentity(f *expectedFile, info fs.FileInfo) (f
 	return noFault, nil
 }
 
-// continuePass reads on in a modified segment or snapshot, and sets f.overwritten at the end of the pass.
-func (w *watchedDirectory) continuePass(name string, f *expectedFile, info fs.FileInfo) error {
-	if f.pass == nil {
-		if info.ModTime().UnixNano() == f.modified.Load() {
-			return nil
-		}
-		f.pass = &pass{modified: info.ModTime().UnixNano(), length: info.Size()}
+// planPass begins a pass if the file was modified, or seems to be back. It leaves a segment that was sealed during its
+// pass to the scrub, or a busy member would read again all that it writes.
+func (f *expectedFile) planPass(info fs.FileInfo) {
+	inUse, modified := f.writing.Load(), info.ModTime().UnixNano()
+	if f.pass != nil && f.pass.inUse == inUse {
+		return
+	}
+	f.pass = nil
+	if isBack := f.fault != noFault && f.fault != wasOverwritten; isBack || modified != f.modified.Load() {
+		f.pass = &pass{inUse: inUse, modified: modified, length: info.Size()}
 		if f.segment != 0 {
 			f.pass.length = f.end.Load()
 		}
 	}
+}
+
+// continuePass reads on in a modified segment or snapshot, and sets f.overwritten at the end of the pass.
+func (w *watchedDirectory) continuePass(name string, f *expectedFile, info fs.FileInfo) error {
+	if f.planPass(info); f.pass == nil {
+		return nil
+	}
 	p, reason, buffer := f.pass, "", growAligned(nil, ScrubPiece/sectorSize)
 	for pieces := 0; reason == "" && p.offset < p.length; pieces++ {
-		if pieces == piecesAtRest || pieces == piecesInUse && f.writing.Load() {
+		if pieces == piecesAtRest || pieces == piecesInUse && p.inUse {
 			return nil
 		}
 		piece := buffer[:min(ScrubPiece, p.length-p.offset)]

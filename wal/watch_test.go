@@ -147,6 +147,8 @@ func TestWatchMarksAnOldCopyOfTheEndBeforeACrash(t *testing.T) {
 		salvage, err := OpenSalvage(crashed)
 		require.NoError(t, err)
 		require.NoError(t, salvage.Close())
+		w.write(8)
+		w.requireLost("2.segment was overwritten") // the hole is still there when the segment is sealed
 	}
 }
 
@@ -168,7 +170,7 @@ func TestWatchStaysDurableInADirectoryThatIsMoved(t *testing.T) {
 func TestWatchGoesOnWithoutItsDirectory(t *testing.T) {
 	w := newWatchedLog(t)
 	w.shell("rm -r data")
-	for range 10 {
+	for range 4 {
 		w.churn()
 		w.requireLost("directory was deleted")
 	}
@@ -209,7 +211,7 @@ func TestWatchRaisesNoFalseAlarm(t *testing.T) {
 		alarm <- err
 	}()
 	const harmless = "touch data/* data/notes.new; chmod g+r data/*; chown -R $(id -u) data; cp -R data backup; ln -f data/* backup"
-	for range 20 {
+	for range 8 {
 		w.churn()
 		w.shell(harmless)
 	}

@@ -26,9 +26,9 @@ func syncDirectory(path string) error {
 	return finish(directory, nil)
 }
 
-// Writable returns why this process may not write to a file or a directory. It writes nothing.
+// Writable returns why this process may not read and write a file or a directory. It writes nothing.
 func Writable(path string) error {
-	if err := unix.Access(path, unix.W_OK); err != nil {
+	if err := unix.Access(path, unix.R_OK|unix.W_OK); err != nil {
 		return &fs.PathError{Op: "write to", Path: path, Err: err}
 	}
 	return nil
