@@ -7,10 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"lockd/internal/product/access"
 	"lockd/internal/product/credentials"
+	"lockd/internal/product/keycheck"
 	"lockd/internal/product/operation"
 	"lockd/server"
 	"lockd/transport"
@@ -34,6 +36,7 @@ func (c *Config) validateAccess() error {
 type gatekeeper struct {
 	files    *credentials.Reloader
 	keys     *credentials.KeyFetcher
+	verdict  atomic.Pointer[keycheck.Verdict]
 	expiries credentials.Expiries
 	scan     usageScan
 	audit    *auditLog
@@ -79,6 +82,8 @@ func (d *Daemon) startGatekeeper() {
 	g.keys = credentials.NewKeyFetcher(saved, d.logger)
 	g.keys.OwnsDirectory = d.ownsDirectory
 	g.files.FetchKeys(g.keys)
+	_, keyless := g.files.Current().Issuers()
+	g.verdict.Store(&keycheck.Verdict{Missing: keyless})
 	d.writers.Go(func() { g.keys.Run(d.closing) })
 	go g.follow(d.closing)
 }
@@ -130,6 +135,9 @@ func (g *gatekeeper) authenticate(address string, certificate *x509.Certificate,
 	}
 	if err == nil && (identity != "" || served) { // the server reports each call without an identity
 		return string(identity), stands, nil
+	}
+	if !served && g.redirects(err) {
+		return "", stands, keycheck.ErrTryAnother
 	}
 	err = cmp.Or(err, errAnonymous)
 	from := server.Origin{Address: address, Identity: string(identity)}

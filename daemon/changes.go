@@ -59,6 +59,8 @@ func (l *loop) transferReason(ofRaft string) string {
 		return "the leader is shutting down"
 	case l.lacksRules:
 		return "the leader lacks the access rules"
+	case l.lacksKeys:
+		return "the leader lacks the keys of an issuer"
 	case l.server.Node().Status().Full:
 		return "the leader's disk is full"
 	}
@@ -71,7 +73,7 @@ func (l *loop) routeClients() {
 	if l.lacksRules {
 		leader = 0
 	}
-	l.setServing(leader != 0)
+	l.setServing(leader != 0 && !l.lacksKeys)
 	l.setLeader(leader)
 }
 

@@ -41,6 +41,7 @@ type loop struct {
 	policy        *credentials.Policy           // whose rules the server has; nil: none
 	actions       map[server.CallID]server.Call // the administrative calls in flight, for the audit log
 	lacksRules    bool                          // as last passed on
+	lacksKeys     bool                          // likewise
 	setLacksRules func(bool)
 
 	began       time.Duration // the zero of the server's clock
@@ -113,6 +114,7 @@ func (l *loop) turn(now time.Duration, events []event, due bool) {
 	began := time.Since(processStart)
 	l.tellTimeOfDay(now)
 	l.followRules(now)
+	l.followKeys(now)
 	for i := range events {
 		l.step(now, events[i])
 	}
@@ -295,7 +297,7 @@ func (l *loop) answer(id server.CallID, answer server.Answer) {
 	case server.Inspected:
 		leads := l.clientAddresses.of(a.Node.Leader)
 		a.LeaderClient, a.LeaderHTTP, a.Unreached = leads.Client, leads.HTTP, unreached(l.peers, l.peerAddresses)
-		a.Release, a.Problems = release.Version, l.checks.Problems()
+		a.Release, a.Problems = release.Version, l.problems()
 		if l.policy != nil {
 			a.AccessRules, a.ReportOnly = l.policy.Digest, l.policy.Rules.ReportOnly
 			a.RulesStale = l.gatekeeper.files.Stale()

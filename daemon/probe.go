@@ -38,8 +38,13 @@ func (d *Daemon) healthy(ctx context.Context) error {
 
 // Ready returns nil if the node is ready for calls, and otherwise an error that says why it is not. A node is ready if
 // it hears from the leader and can reply to it, has applied what the leader has committed, and has a working disk. It
-// is then safe to restart another member.
+// is then safe to restart another member. A node that has started without any key of an issuer is not ready while
+// other members have one.
 func (d *Daemon) Ready(ctx context.Context) error {
+	return cmp.Or(d.readyApartFromKeys(ctx), keyError(d.gatekeeper.keyVerdict()))
+}
+
+func (d *Daemon) readyApartFromKeys(ctx context.Context) error {
 	if err := d.Err(); err != nil {
 		return err
 	}
@@ -83,11 +88,14 @@ func (d *Daemon) checkLeader(ctx context.Context) error {
 		return errStopping
 	}
 	v, err := d.observe(ctx)
+	keys := d.gatekeeper.keyVerdict()
 	switch leader := v.status.Leader; {
 	case err != nil:
 		return err
 	case v.lacksRules:
 		return errLacksRules
+	case v.status.Role == raft.Leader && keys.Redirects():
+		return keyError(keys)
 	case v.status.Role == raft.Leader:
 		return nil
 	case leader == 0:

@@ -217,6 +217,7 @@ func (d *Daemon) startLoop(node *server.Server) {
 	l.noteVersion()
 	d.loops.Go(l.run)
 	d.running.Store(true)
+	go d.checkKeys() // not awaited: another member may be slow to answer it
 }
 
 // closeOpened closes what a failed Start has opened.

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"lockd/internal/product/access"
+	"lockd/internal/product/keycheck"
 	"lockd/internal/product/overview"
 	"lockd/lockfsm"
 	"lockd/server"
@@ -99,6 +100,10 @@ const reusePerIdentity = 100 * time.Microsecond
 
 // describeAccess is transport.ClientsConfig.DescribeAccess.
 func (d *Daemon) describeAccess(ctx context.Context, caller server.Caller) (*lockdv1.OverviewResponse, error) {
+	if caller.Identity == keycheck.Identity {
+		verified, _ := d.gatekeeper.files.Current().Issuers()
+		return keycheck.Answer(verified), nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	var identities []*lockdv1.IdentityUsage

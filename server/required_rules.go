@@ -108,13 +108,20 @@ func (s *Server) unattributed() Refusal {
 // handOverWithoutRules gives up a leadership under which no session can renew. A member does not know which others have
 // rules, so it tries them in turn. The best successor might be another one without rules, which would hand back.
 func (s *Server) handOverWithoutRules() {
+	if s.LacksRules() {
+		s.handOverInTurn(func(raft.ID) bool { return true })
+	}
+}
+
+// handOverInTurn tries the next suitable voter, at most once in an election timeout.
+func (s *Server) handOverInTurn(suits func(raft.ID) bool) {
 	r := &s.requirement
-	if !s.LacksRules() || !s.leads() || !s.versionUpgrade.appliedAll || s.now < r.handOverAt {
+	if !s.leads() || !s.versionUpgrade.appliedAll || s.now < r.handOverAt {
 		return
 	}
 	var voters []raft.ID
 	for _, f := range s.node.Followers() {
-		if f.Active && !f.Learner {
+		if f.Active && !f.Learner && suits(f.ID) {
 			voters = append(voters, f.ID)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"lockd/internal/product/access"
@@ -165,6 +166,8 @@ func (s *Server) Step(now time.Duration, input Input) {
 		s.handleCall(in)
 	case operation.Unobserved:
 		s.collector.unobserved = true
+	case operation.HandOver:
+		s.handOverInTurn(func(id raft.ID) bool { return slices.Contains(in.To, id) })
 	case Hangup:
 		s.hangup(s.calls.byID[in.ID])
 	case raft.Room:

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"lockd/internal/product/connlimit"
+	"lockd/internal/product/keycheck"
 	"lockd/server"
 )
 
@@ -82,11 +83,14 @@ func (p *proof) refusal() (_ server.Refusal, refused bool) {
 	if p == nil || p.err == nil {
 		return server.Refusal{}, false
 	}
-	if p.err == errOutlived { // it may still reach the client, which is to try again
+	if isRetryable(p.err) {
 		return server.Refusal{Reason: server.Stopping, Detail: p.err.Error()}, true
 	}
 	return server.Refusal{Reason: server.Invalid, Denial: server.Unauthenticated, Detail: p.err.Error()}, true
 }
+
+// isRetryable tells the errors that another connection may not meet from denials.
+func isRetryable(err error) bool { return err == errOutlived || err == keycheck.ErrTryAnother }
 
 // admit returns the refusal as the error of a unary call, or nil.
 func (p *proof) admit() error {
@@ -104,7 +108,7 @@ func (p *proof) check() error {
 		return nil
 	}
 	identity, stands, err := p.authenticate()
-	if identity == p.identity && (err == nil) == (p.err == nil) {
+	if identity == p.identity && (err == nil) == (p.err == nil) && isRetryable(err) == isRetryable(p.err) {
 		p.stands = stands
 		return nil
 	}

@@ -4,6 +4,8 @@ image:
   # Empty: the chart's appVersion. It may end with a digest, as in 1.2.3@sha256:...
   tag: ""
   pullPolicy: IfNotPresent
+  # Set it if you have added CA certificates to the image. An issuer's address then needs no caBundle.
+  hasCACertificates: false
 imagePullSecrets: []
 
 # The number of members: 3, 5 or 7. Change it only with helm upgrade, never with kubectl scale or an autoscaler.
@@ -66,10 +68,20 @@ access:
   secrets: []
   # The issuers of JWTs, each with issuer, audience, and one of these:
   # - keys, the HTTPS address of its JSON Web Key Set, with keys-ca and keys-bearer-file as in the rules file. The pods
-  #   get ca.crt and token in /var/run/secrets/kubernetes.io/serviceaccount only if an issuer names them. For another
-  #   CA, also a public one, give its certificates as text in caBundle.
+  #   get ca.crt and token in /var/run/secrets/kubernetes.io/serviceaccount only if an issuer needs them. The address
+  #   kubernetes.default.svc implies that ca.crt. For another CA, also a public one, give its certificates as text in
+  #   caBundle.
   # - keySet, the key set itself, as a map or as text.
   issuers: []
+
+# The proxy through which the members fetch the keys of issuers. They never use it to reach each other.
+proxy:
+  # As in http://proxy.example:3128.
+  url: ""
+  # For an address with a password: a Secret that has it under the key "url".
+  secretName: ""
+  # What is reached directly, as in NO_PROXY, besides the API server's name and all under .svc and .cluster.local.
+  except: []
 
 # The volume of each member. Kubernetes refuses to change these values after the install.
 storage:

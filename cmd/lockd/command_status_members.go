@@ -56,7 +56,9 @@ func (s *clusterStatus) assessMembers() {
 	for _, seen := range s.statuses {
 		id := number(seen.Node.ID)
 		for _, p := range seen.Problems {
-			s.Problems = append(s.Problems, memberProblem{id, p.Check, p.Detail})
+			if p.Detail != "" { // else it is not decided yet
+				s.Problems = append(s.Problems, memberProblem{id, p.Check, p.Detail})
+			}
 		}
 		if at := slices.IndexFunc(s.Others, func(o otherMember) bool { return o.Member == id }); at >= 0 {
 			s.Others[at].Release = seen.Release

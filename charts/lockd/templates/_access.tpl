@@ -9,6 +9,15 @@
 {{- .Values.access.jobIdentity | default $usual }}
 {{- end }}
 
+{{/* Takes an issuer, and returns the path of its CA, or nothing. The API server's address implies the cluster's CA. */}}
+{{- define "lockd.keysCA" -}}
+{{- if get . "keys-ca" }}
+  {{- get . "keys-ca" }}
+{{- else if and (not .caBundle) (regexMatch `^https://kubernetes(\.default(\.svc(\.[^/:]*)?)?)?(:443)?/` (get . "keys")) }}
+  {{- include "lockd.serviceAccountPath" . }}/ca.crt
+{{- end }}
+{{- end }}
+
 {{/* The data of a ConfigMap: the rules file, and the key sets and CA certificates that it names. */}}
 {{- define "lockd.accessFiles" -}}
 {{- $access := .Values.access }}
@@ -19,6 +28,9 @@
   {{- with .keySet }}
     {{- $_ := set $entry "keys" (printf "keys-%d.json" $index) }}
     {{- $_ := set $files $entry.keys (kindIs "string" . | ternary . (toJson .)) }}
+  {{- end }}
+  {{- with include "lockd.keysCA" . }}
+    {{- $_ := set $entry "keys-ca" . }}
   {{- end }}
   {{- with .caBundle }}
     {{- $_ := set $entry "keys-ca" (printf "keys-ca-%d.pem" $index) }}
@@ -44,7 +56,7 @@
 {{- $named := list }}
 {{- if include "lockd.hasRules" . }}
   {{- range .Values.access.issuers }}
-    {{- $named = concat $named (values (pick . "keys-ca" "keys-bearer-file")) }}
+    {{- $named = concat $named (list (include "lockd.keysCA" .) (get . "keys-bearer-file")) }}
   {{- end }}
 {{- end }}
 {{- if has (print (include "lockd.serviceAccountPath" .) "/token") $named }}
@@ -52,5 +64,19 @@
 {{- end }}
 {{- if has (print (include "lockd.serviceAccountPath" .) "/ca.crt") $named }}
 - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+{{- end }}
+{{- end }}
+
+{{/* The variables with which members fetch keys through a proxy. Connections between members ignore them. */}}
+{{- define "lockd.proxyVariables" -}}
+{{- if or .url .secretName -}}
+- name: HTTPS_PROXY
+  {{- if .url }}
+  value: {{ quote .url }}
+  {{- else }}
+  valueFrom: {secretKeyRef: {name: {{ quote .secretName }}, key: url}}
+  {{- end }}
+- name: NO_PROXY
+  value: {{ concat (list "kubernetes" "kubernetes.default" ".svc" ".cluster.local") (.except | default list) | join "," | quote }}
 {{- end }}
 {{- end }}

@@ -74,6 +74,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
             {{- /* For kubectl exec. lockd serve ignores them. */}}
             {{- include "lockd.clientVariables" . | nindent 12 }}
+            {{- with include "lockd.proxyVariables" (.Values.proxy | default dict) }}{{ nindent 12 . }}{{ end }}
             {{- range $name, $value := .Values.settings }}
             - name: LOCKD_{{ $name | upper | replace "-" "_" }}
               value: {{ quote $value }}

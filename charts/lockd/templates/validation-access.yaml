@@ -26,6 +26,26 @@
 {{- end }}
 {{- end }}
 
+{{- if and (include "lockd.hasRules" .) (not .Values.image.hasCACertificates) }}
+  {{- range .Values.access.issuers }}
+    {{- if and .keys (not .caBundle) (not (include "lockd.keysCA" .)) }}
+      {{- /* An address that the release has already is accepted: its image may be one with CA certificates. */}}
+      {{- $files := lookup "v1" "ConfigMap" $.Release.Namespace (print $.Release.Name "-access") }}
+      {{- $accepted := list }}
+      {{- range (dig "data" "access.yaml" "" $files | fromYaml).issuers }}
+        {{- if not (get . "keys-ca") }}{{ $accepted = append $accepted .keys }}{{ end }}
+      {{- end }}
+      {{- if not (has .keys $accepted) }}
+        {{- fail (printf "the image has no CA certificates, so it can't fetch the keys of the issuer %s: give that issuer a caBundle with the root certificates of its address. If your own image has them, set image.hasCACertificates=true" .issuer) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- if and (.Values.proxy).url (.Values.proxy).secretName }}
+{{- fail "proxy has both url and secretName: set only one" }}
+{{- end }}
+
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
   {{- $installed := dig "metadata" "annotations" "lockd/access" "none" . }}
   {{- if and (eq $installed "none") (eq $mode "enforced") }}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/fixture"
@@ -76,12 +77,10 @@ func (i *localIssuer) issue(file, id string) string {
 func TestAccessSurvivesARotationOfKeysAndAnOutageOfTheirAddress(t *testing.T) {
 	releasedBinaries(t) // only the lane has all clients
 	current, issuer := currentBuild(t), startIssuer(t)
-	typeScript := typeScriptHolder(t, "now", filepath.Join(current.root, "clients", "typescript"))
-	typeScript.uncertified = false
 	issuer.publish("first")
 	c := startSecured(t, current, issuer.rules())
 	c.credentialFile = issuer.issue("worker", "first")
-	w := c.startWorkload(append(holderKinds(t, "now", current), typeScript))
+	w := c.startWorkload(kindsWithJWT(t, "now", current))
 
 	issuer.publish("first", "second")
 	issuer.issue("worker", "second")
@@ -104,4 +103,34 @@ func TestAccessSurvivesARotationOfKeysAndAnOutageOfTheirAddress(t *testing.T) {
 	require.ErrorContains(t, err, "unknown key")
 	w.finish()
 	t.Logf("the members have fetched the keys %d times", issuer.fetches.Load())
+}
+
+func TestAccessSurvivesAnUpgradeThatLeavesAMemberWithoutKeys(t *testing.T) {
+	released, current, issuer := releasedBuild(t, "0.4.0"), currentBuild(t), startIssuer(t)
+	issuer.publish("first")
+	c := startSecured(t, released, issuer.rules())
+	c.credentialFile = issuer.issue("worker", "first")
+	w, keyless := c.startWorkload(append(kindsWithJWT(t, "0.4.0", released), kindsWithJWT(t, "now", current)...)), c.Members[0]
+
+	keyless.Kill()
+	require.NoError(t, os.Remove(filepath.Join(keyless.Data, "issuer-keys.json")))
+	issuer.keys.Store(nil)
+	keyless.Restart(current.lockd(), c.flagsFor(issuer.rules())...)
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		assert.ErrorContains(t, keyless.Probe("/readyz"), "started without any key")
+	}, time.Minute, pollInterval)
+	c.leadBriefly(keyless)
+	w.outlastLeases("a member without keys was made the leader")
+
+	issuer.publish("first")
+	keyless.AwaitReady()
+	c.makeLeader(keyless)
+	w.awaitTurns("it has keys, and leads")
+	w.finish()
+}
+
+func kindsWithJWT(t *testing.T, version string, b build) []holderKind {
+	typeScript := typeScriptHolder(t, version, filepath.Join(b.root, "clients", "typescript"))
+	typeScript.uncertified = false
+	return append(holderKinds(t, version, b), typeScript)
 }

@@ -15,6 +15,9 @@ const (
 	clusterCA   = ",access.issuers[0].keys-ca=/var/run/secrets/kubernetes.io/serviceaccount/ca.crt"
 	bearerFile  = ",access.issuers[0].keys-bearer-file=/var/run/secrets/kubernetes.io/serviceaccount/token"
 	caBundle    = ",access.issuers[0].caBundle=-----BEGIN CERTIFICATE-----"
+
+	outsideAddress = "https://issuer.example/keys"
+	outsideKeys    = issuer + ",access.issuers[0].keys=" + outsideAddress
 )
 
 // render renders the chart with values besides the required ones.
@@ -61,6 +64,10 @@ func TestBadValuesAreRefused(t *testing.T) {
 		issuer + ",access.issuers[0].keys-ca=/ca.pem":      "keys-ca",
 		fetchedKeys + ",access.issuers[0].keySet.keys={a}": "needs either keys",
 		fetchedKeys + clusterCA + caBundle:                 "both keys-ca and caBundle",
+
+		outsideKeys:                             "the image has no CA certificates",
+		"proxy.url=proxy:3128":                  "url",
+		"proxy.url=http://a,proxy.secretName=b": "both url and secretName",
 	} {
 		printed, err := render(t, values)
 		require.Error(t, err, values)
@@ -124,10 +131,14 @@ func TestThePodsUseTheSecretsOfCertManager(t *testing.T) {
 func TestOnlyMembersGetTheFilesOfTheServiceAccountThatAnIssuerNames(t *testing.T) {
 	for values, want := range map[string]struct{ tokens, cas int }{
 		"replicas=3":                         {},
+		fetchedKeys:                          {cas: 1},
+		outsideKeys + caBundle:               {},
 		fetchedKeys + caBundle:               {},
 		fetchedKeys + clusterCA:              {cas: 1},
 		fetchedKeys + clusterCA + bearerFile: {tokens: 1, cas: 1},
 		fetchedKeys + clusterCA + bearerFile + ",access.mode=none": {},
+		outsideKeys + ",access.mode=none":                          {},
+		outsideKeys + ",image.hasCACertificates=true":              {},
 	} {
 		manifests, err := render(t, values)
 		require.NoError(t, err)
@@ -147,4 +158,19 @@ func TestJobsFitAMeshAndAQuota(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, strings.Count(manifests, "kind: Job\n"), strings.Count(manifests, "mesh: none\n"))
 	require.Equal(t, strings.Count(manifests, "cpu: 10m"), strings.Count(manifests, "cpu: 500m"))
+}
+
+func TestOnlyMembersGetTheProxy(t *testing.T) {
+	for values, want := range map[string]string{
+		"proxy.url=http://proxy:3128":                `HTTPS_PROXY\s+value: "http://proxy:3128"`,
+		"proxy.secretName=egress,proxy.except={a,b}": `name: "egress", key: url}}\s+- name: NO_PROXY\s+value: ".*,\.svc,.*,a,b"`,
+	} {
+		manifests, err := render(t, values)
+		require.NoError(t, err)
+		require.Regexp(t, want, manifests)
+		require.Equal(t, 1, strings.Count(manifests, "HTTPS_PROXY"))
+	}
+	manifests, err := render(t, "proxy=null") // as after --reuse-values
+	require.NoError(t, err)
+	require.NotContains(t, manifests, "_PROXY")
 }

@@ -142,3 +142,15 @@ func (all issuers) named(name string) *issuer {
 	}
 	return nil
 }
+
+// Issuers returns the names of the issuers of which the policy has a key, and of the others.
+func (p *Policy) Issuers() (verified, keyless []string) {
+	for _, i := range p.issuers {
+		if len(i.keys) > 0 {
+			verified = append(verified, i.name)
+		} else {
+			keyless = append(keyless, i.name)
+		}
+	}
+	return verified, keyless
+}

@@ -80,6 +80,13 @@ func (all issuers) verify(bearer string) (proof, error) {
 	return from.accept(claims, signer)
 }
 
+// UnknownKeyError says that a JWT names a key that the member does not have.
+type UnknownKeyError struct{ Issuer string }
+
+func (e UnknownKeyError) Error() string {
+	return fmt.Sprintf("the JWT is signed with an unknown key, so the key set of %s may be out of date", e.Issuer)
+}
+
 // checkSignature returns the key that has signed a JWT. It uses only the issuer's keys, and never one that the JWT
 // brings along or points to.
 func (i *issuer) checkSignature(signed *jwt.JSONWebToken) (key, error) {
@@ -95,7 +102,7 @@ func (i *issuer) checkSignature(signed *jwt.JSONWebToken) (key, error) {
 	}
 	signal(i.demands)
 	if !known {
-		return key{}, fmt.Errorf("the JWT is signed with an unknown key, so the key set of %s may be out of date", i.name)
+		return key{}, UnknownKeyError{i.name}
 	}
 	return key{}, fmt.Errorf("the signature of the JWT matches no key of %s", i.name)
 }

@@ -11,7 +11,9 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
+	"time"
 
 	"lockd/internal/product/hostnames"
 )
@@ -34,6 +36,11 @@ func checkURL(text string) error {
 	return nil
 }
 
+// throttledError says that an issuer asks for fewer requests.
+type throttledError struct{ retryAfter time.Duration }
+
+func (throttledError) Error() string { return "it answers 429 Too Many Requests" }
+
 // fetch returns the text at the address.
 func (a keyAddress) fetch(ctx context.Context, names *hostnames.Dialer) (string, error) {
 	response, err := a.get(ctx, names)
@@ -44,6 +51,9 @@ func (a keyAddress) fetch(ctx context.Context, names *hostnames.Dialer) (string,
 	switch code := response.StatusCode; {
 	case code/100 == 3:
 		return "", fmt.Errorf("it redirects to %.200q, and redirects are not followed", response.Header.Get("Location"))
+	case code == http.StatusTooManyRequests:
+		seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16) // zero leaves it to the backoff
+		return "", throttledError{time.Duration(seconds) * time.Second}
 	case code != http.StatusOK:
 		return "", fmt.Errorf("it answers %d %s", code, http.StatusText(code))
 	}

@@ -25,6 +25,10 @@ func TestOnlyTheAddressInTheRulesIsFetchedWithItsCAAndItsBearer(t *testing.T) {
 	routes.HandleFunc("/keys", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.Header.Get("Authorization")) })
 	routes.HandleFunc("/huge", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, strings.Repeat(" ", 2<<20)) })
 	routes.Handle("/moved", http.RedirectHandler("/keys", http.StatusFound))
+	routes.HandleFunc("/busy", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Retry-After", "30")
+		w.WriteHeader(http.StatusTooManyRequests)
+	})
 	server := httptest.NewTLSServer(routes)
 	defer server.Close()
 	path := writeRules(t, strings.Replace(oneRule, "a.json", "'"+server.URL+"/keys', keys-ca: ca.pem, keys-bearer-file: token", 1))
@@ -46,6 +50,8 @@ func TestOnlyTheAddressInTheRulesIsFetchedWithItsCAAndItsBearer(t *testing.T) {
 		_, err := address.fetch(t.Context(), names)
 		require.ErrorContains(t, err, cause)
 	}
+	_, err := keyAddress{url: server.URL + "/busy", caFile: good.caFile}.fetch(t.Context(), names)
+	require.Equal(t, throttledError{30 * time.Second}, err)
 }
 
 func TestAProxyWithAPasswordIsReachedOnlyAtAFreshAddressHoweverSlowTheLookup(t *testing.T) {

@@ -2,6 +2,7 @@ package credentials
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -21,7 +22,7 @@ const (
 	// fetchPause follows a fetch that has failed or that a JWT has caused, because anybody can make up a key ID. It is
 	// shorter than the time for which clients repeat a denied call.
 	fetchPause = time.Second
-	// maxBackoff bounds the further wait after failures, which a demand ends.
+	// maxBackoff bounds the further wait after failures, which a demand ends unless the issuer has asked for it.
 	maxBackoff = 15 * time.Second
 	// minFetchTimeout bounds one request for a key set. An issuer that needs longer gets up to maxFetchTimeout.
 	minFetchTimeout, maxFetchTimeout = 10 * time.Second, time.Minute
@@ -96,6 +97,16 @@ func (f *KeyFetcher) Warnings() (warnings []string) {
 	return warnings
 }
 
+// Expected returns those of the issuers whose keys are on their way: no fetch has failed, or has found none.
+func (f *KeyFetcher) Expected(issuers []string) []string {
+	f.mutex.Lock()
+	defer f.mutex.Unlock()
+	return slices.DeleteFunc(slices.Clone(issuers), func(name string) bool {
+		s := f.sources[name]
+		return s == nil || s.err != nil || s.fetched && len(s.keys) == 0
+	})
+}
+
 // complete returns a copy of the issuers with their fetched keys. From now on, only their keys are fetched and kept.
 func (f *KeyFetcher) complete(all, inForce issuers) issuers {
 	f.mutex.Lock()
@@ -152,7 +163,11 @@ func (f *KeyFetcher) follow(ctx context.Context, s *keySource) {
 		if demanded || backoff > 0 {
 			wait(ctx, fetchPause, nil)
 		}
-		demanded = wait(ctx, interval, s.demands)
+		demands := s.demands
+		if throttled, is := errors.AsType[throttledError](err); is {
+			interval, demands = max(interval, min(throttled.retryAfter, fetchInterval)), nil
+		}
+		demanded = wait(ctx, interval, demands)
 	}
 }
 

@@ -23,7 +23,7 @@ var (
 )
 
 // What the address does instead of answering.
-const down, hanging = "down", "hanging"
+const down, hanging, busy, busyForADay = "down", "hanging", "busy", "busy for a day"
 
 // fetching is a member whose issuer has an address, in virtual time.
 type fetching struct {
@@ -61,7 +61,9 @@ func (f *fetching) start(path string) {
 			wait(ctx, minFetchTimeout+time.Second, nil)
 			return onlyB, ctx.Err()
 		}
-		return text, map[string]error{down: errors.New("refused")}[text]
+		return text, map[string]error{
+			down: errors.New("refused"), busy: throttledError{}, busyForADay: throttledError{24 * time.Hour},
+		}[text]
 	}
 	f.FetchKeys(fetcher)
 	go fetcher.Run(f.closing)
@@ -222,4 +224,40 @@ func TestASlowIssuerGetsMoreTime(t *testing.T) {
 		f.pass(time.Minute)
 		require.True(f, f.accepts(ofB))
 	})
+}
+
+func TestUnknownKeysDoNotEndTheBackoffThatAnIssuerAsksFor(t *testing.T) {
+	for answer, fetches := range map[string]int{busy: 23, busyForADay: 6} {
+		withFetching(t, func(f *fetching) {
+			f.published.Store(answer)
+			for range 300 {
+				require.False(f, f.accepts(ofB))
+				f.pass(time.Second)
+			}
+			require.InDelta(f, fetches, f.fetches.Load(), 1, answer)
+		})
+	}
+}
+
+func TestDeletedKeysAreSavedAgainAndIntactOnesAreNot(t *testing.T) {
+	withFetching(t, func(f *fetching) {
+		require.NoError(f, os.Remove(f.fetcher.file))
+		f.pass(3 * time.Second)
+		saved := must(os.Stat(f.fetcher.file))
+		f.pass(2 * time.Second)
+		require.True(f, os.SameFile(saved, must(os.Stat(f.fetcher.file))))
+		f.restartInOutage()
+		require.True(f, f.accepts(ofA))
+	})
+}
+
+func TestKeysAreExpectedUntilAFetchFindsNone(t *testing.T) {
+	for answer, expected := range map[string]int{hanging: 1, onlyA: 1, down: 0, `{"keys": []}`: 0} {
+		withFetching(t, func(f *fetching) {
+			f.reload(adminRule)
+			f.published.Store(answer)
+			f.reload(fetchingRules)
+			require.Len(f, f.fetcher.Expected([]string{"https://a.example", "from a file"}), expected, answer)
+		})
+	}
 }

@@ -35,7 +35,7 @@ type key struct {
 // keyTraits are the members of a JSON Web Key that are checked whatever its type is.
 type keyTraits struct {
 	Type       string   `json:"kty"`
-	Operations []string `json:"key_ops"`
+	Operations []string `json:"key_ops"` // .NET writes an empty list for none
 	// The private parts of all types of keys. The primes of an RSA key are as good as its exponent.
 	D, P, Q, DP, DQ, K, Priv any
 }
@@ -48,8 +48,8 @@ func (t keyTraits) isSecret() bool {
 // parseKeySet returns the signature keys of a JSON Web Key Set. It skips the others, as RFC 7517, section 5, asks.
 func parseKeySet(text string) (keys []key, warnings []error, _ error) {
 	var set struct {
-		Keys    []json.RawMessage
-		Address any `json:"jwks_uri"`
+		Keys    *[maxEntries + 1]json.RawMessage // the decoder drops what exceeds an array
+		Address any                              `json:"jwks_uri"`
 	}
 	if err := json.Unmarshal([]byte(text), &set); err != nil {
 		return nil, nil, fmt.Errorf(`it is not a JSON Web Key Set, {"keys": [...]}: %w`, err)
@@ -60,7 +60,11 @@ func parseKeySet(text string) (keys []key, warnings []error, _ error) {
 	if set.Keys == nil {
 		return nil, nil, errors.New(`it has no keys: it must list them as {"keys": [...]}`)
 	}
-	for n, raw := range set.Keys {
+	count := slices.IndexFunc(set.Keys[:], func(raw json.RawMessage) bool { return raw == nil })
+	if count < 0 {
+		return nil, nil, fmt.Errorf("it has more than %d keys", maxEntries)
+	}
+	for n, raw := range set.Keys[:count] {
 		var traits keyTraits
 		malformed := json.Unmarshal(raw, &traits) // fills the other fields even if one has the wrong type
 		if traits.isSecret() {
@@ -104,7 +108,7 @@ func parseKey(raw json.RawMessage, traits keyTraits) (key, error) {
 		return key{}, err
 	}
 	switch public, isRSA := web.Key.(*rsa.PublicKey); {
-	case !slices.Contains(signatureUses, web.Use), traits.Operations != nil && !slices.Contains(traits.Operations, "verify"):
+	case !slices.Contains(signatureUses, web.Use), len(traits.Operations) > 0 && !slices.Contains(traits.Operations, "verify"):
 		return key{}, errors.New("it is not meant for signatures")
 	case web.Algorithm != "" && !slices.Contains(algorithms, jose.SignatureAlgorithm(web.Algorithm)):
 		return key{}, fmt.Errorf("its algorithm %q is not supported", web.Algorithm)

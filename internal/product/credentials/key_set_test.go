@@ -5,7 +5,9 @@ import (
 	"crypto/rsa"
 	"encoding/json"
 	"errors"
+	"runtime"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/go-jose/go-jose/v4"
@@ -86,4 +88,22 @@ func TestTheNumberOfKeysIsBounded(t *testing.T) {
 func TestAKeyOfASPIFFEBundleVerifies(t *testing.T) {
 	policy := must(loadWithKeys(t, keySet(withMember("use", "jwt-svid"))))
 	require.NoError(t, refusal(policy, sign(jose.ES256, keyB, "b", nil), now))
+}
+
+func TestAnEmptyListOfOperationsRestrictsNothing(t *testing.T) {
+	dotNET := withMember("key_ops", []string{})
+	for use, verifies := range map[string]bool{"sig": true, "enc": false} {
+		dotNET["use"] = use
+		require.Equal(t, verifies, refusal(must(loadWithKeys(t, keySet(dotNET))), ofB, now) == nil, use)
+	}
+}
+
+func TestAFloodOfEmptyKeysCostsLittleMemory(t *testing.T) {
+	text := `{"keys":[{}` + strings.Repeat(",{}", 340_000) + "]}"
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, _, err := parseKeySet(text)
+	runtime.ReadMemStats(&after)
+	require.ErrorContains(t, err, "more than 4096 keys")
+	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(8<<20))
 }

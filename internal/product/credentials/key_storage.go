@@ -13,6 +13,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 
 	"lockd/internal/product/safefile"
+	"lockd/internal/product/selfcheck"
 )
 
 // savedKeys is the file in which a member keeps the key sets that it has fetched, as JSON.
@@ -23,7 +24,8 @@ type savedKeys struct {
 
 const savedKeysVersion = 1
 
-// Run saves the keys whenever they change. When closing is closed, it ends all fetching, and returns.
+// Run saves the keys whenever they change, and again if their file is deleted or damaged. When closing is closed, it
+// ends all fetching, and returns.
 func (f *KeyFetcher) Run(closing <-chan struct{}) {
 	defer f.stop()
 	var retry <-chan time.Time
@@ -39,6 +41,8 @@ func (f *KeyFetcher) Run(closing <-chan struct{}) {
 		}
 		if retry = nil; !f.save() {
 			retry = time.After(fetchInterval)
+		} else if f.file != "" {
+			retry = time.After(selfcheck.Interval) // an intact file is only read
 		}
 	}
 }

@@ -12,7 +12,8 @@ const (
 	maxPrefixes = 16384
 	maxSecrets  = 4096
 	maxIssuers  = 32
-	maxKeys     = 64 // usable ones in a key set: a JWT that names no key is tried with each
+	maxKeys     = 64   // usable ones in a key set: a JWT that names no key is tried with each
+	maxEntries  = 4096 // of a key set, usable or not: each that is skipped costs a warning
 )
 
 // maxCached is the maximum number of verified JWTs that a policy remembers.

@@ -11,6 +11,7 @@ import (
 
 	"lockd/internal/product/access"
 	"lockd/lockfsm"
+	"lockd/raft"
 )
 
 // Traits describe one request. The zero value stands for a request that is not defined.
@@ -95,3 +96,7 @@ func Of(request any) Traits {
 // so that a follower's next Drain may leave committed entries for later. What the shell logs is then late by up to a
 // heartbeat interval, and it must read Output.Events before the next Step.
 type Unobserved struct{}
+
+// HandOver is an input of the server. With it a shell that can't serve every client asks a leader to hand over to one
+// of the members that can. It may be repeated in every turn.
+type HandOver struct{ To []raft.ID }

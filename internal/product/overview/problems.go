@@ -15,7 +15,9 @@ func (s Statuses) problemWarnings() (warnings []string) {
 	var by groups[server.Problem]
 	for _, seen := range s {
 		for _, problem := range seen.Problems {
-			by.add(problem, seen.Node.ID)
+			if problem.Detail != "" { // else it is not decided yet
+				by.add(problem, seen.Node.ID)
+			}
 		}
 	}
 	for _, g := range by {

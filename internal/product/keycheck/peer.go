@@ -1,0 +1,53 @@
+package keycheck
+
+import (
+	"context"
+	"slices"
+
+	"lockd/internal/product/selfcheck"
+	"lockd/raft"
+	"lockd/wire/lockdv1"
+)
+
+// Identity is the caller of a relayed Overview with which a member asks another for its issuers. No client can have
+// it, because it names no source.
+const Identity = "member"
+
+// Ask asks the other members through a *transport.Clients. Package transport sets it, so that it stays out of its API.
+var Ask func(ctx context.Context, clients any) ([]Peer, error)
+
+// Peer is what another member has answered.
+type Peer struct {
+	ID      raft.ID
+	Silent  bool
+	Issuers []string // of which it has a key
+	MayLead bool     // it votes, and lacks no keys itself
+	// Old says that it has rules, and is of 0.4.0 or earlier, which can't tell its issuers. It is presumed to verify
+	// all: an upgrade that stops needlessly costs no lock.
+	Old bool
+}
+
+func (p Peer) verifies(issuer string) bool { return p.Old || slices.Contains(p.Issuers, issuer) }
+
+// Answer is the overview for Identity. It lists issuers in the place of identities.
+func Answer(issuers []string) *lockdv1.OverviewResponse {
+	answer := &lockdv1.OverviewResponse{}
+	for _, issuer := range issuers {
+		answer.Identities = append(answer.Identities, &lockdv1.IdentityUsage{Identity: issuer})
+	}
+	return answer
+}
+
+// PeerOf reads a member's status and its Answer. Either is nil if it has not arrived.
+func PeerOf(id raft.ID, status *lockdv1.StatusResponse, answer *lockdv1.OverviewResponse) Peer {
+	if status.GetAccessRules() == "" {
+		return Peer{ID: id, Silent: status == nil}
+	}
+	learns := slices.ContainsFunc(status.Learners, func(m *lockdv1.Member) bool { return raft.ID(m.Id) == id })
+	lacksKeys := slices.ContainsFunc(status.Problems, func(p *lockdv1.Problem) bool { return p.Check == selfcheck.Keys })
+	p := Peer{ID: id, Silent: answer == nil, MayLead: !learns && !lacksKeys, Old: status.Release == ""}
+	for _, row := range answer.GetIdentities() {
+		p.Issuers = append(p.Issuers, row.Identity)
+	}
+	return p
+}
