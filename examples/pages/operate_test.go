@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -22,16 +23,23 @@ type operatorPage struct {
 	// replace has pairs of a text in the page's commands and what is typed instead, such as an identifier that the
 	// reader copies from earlier output, and "$(incarnation 4)".
 	replace []string
+	release string // the commit whose lockd the members run until apt install; empty: this tree
 }
 
 var operatorPages = []operatorPage{
+	{name: "guarantees.md"},
 	{name: "operate/certificates.md"},
 	{name: "operate/deploy.md"},
-	{name: "operate/members.md"},
+	{name: "operate/members.md", replace: []string{"8c1f03a2b6d94e57", "$(incarnation 4)", "5be20d7741a9c86f", "$(incarnation 2)"}},
+	{name: "operate/monitoring.md"},
+	{name: "operate/proxies.md"},
+	{name: "operate/sizing.md"},
+	{name: "operate/status.md"},
+	{name: "operate/upgrade.md", release: "7dba1b7c"}, // 0.4.0
 }
 
 // TestOperate types the console blocks of each page into one shell, and compares the output as [matches] does. To add
-// a page, list it above. A failure prints the real output with the manual's addresses and paths, ready to be pasted:
+// a page, list it above. A failure prints the real output with the manual's addresses and paths:
 //
 //	go test -run TestOperate/members.md .
 //
@@ -39,7 +47,7 @@ var operatorPages = []operatorPage{
 // and the machines 10.0.0.4 and 10.0.0.5 are empty. Each machine has its own /etc/lockd, /var/lib/lockd and /root;
 // without ssh, a command sees those of 10.0.0.1. All other paths are real, so use relative ones.
 //
-// testdata/machines has stand-ins for ssh, scp, systemctl and journalctl, and commands for what the reader doesn't
+// testdata/machines has stand-ins for apt, ssh, scp, systemctl and journalctl, and commands for what the reader doesn't
 // type. Put those into a comment, which must succeed:
 //
 //	<!-- test: crash 3; await 'no other voter' -->
@@ -51,6 +59,9 @@ func TestOperate(t *testing.T) {
 				steps = append([]step{{command: "deploy || exit; export LOCKD_CONFIG=$PWD/lockd-cluster/admin/lockd.yaml"}}, steps...)
 			}
 			m := newMachines(t)
+			if page.release != "" {
+				m.install(t, page.release)
+			}
 			for i, s := range steps {
 				steps[i].command = m.localize(strings.NewReplacer(page.replace...).Replace(s.command))
 			}
@@ -81,6 +92,21 @@ func newMachines(t *testing.T) machines {
 	// A command without --config must not reach a server of the user at the default address.
 	require.NoError(t, os.WriteFile(m.root+"/default.yaml", []byte(m.localize(`endpoints: ["10.0.0.1:7400"]`)), 0o600))
 	return m
+}
+
+// install puts an earlier release on the members' machines.
+func (m machines) install(t *testing.T, commit string) {
+	if exec.Command("git", "-C", tree, "cat-file", "-e", commit).Run() != nil {
+		t.Skip("SKIPPED: this clone lacks the commit", commit)
+	}
+	const script = `git -C "$0" archive "$1" | tar -x && go build -trimpath -o bin/ ./cmd/lockd`
+	build := exec.Command("sh", "-c", script, tree, commit)
+	build.Dir = t.TempDir()
+	output, err := build.CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	for _, n := range []string{"1", "2", "3"} {
+		require.NoError(t, os.Symlink(build.Dir+"/bin", filepath.Join(m.root, m.subnet+n, "bin")))
+	}
 }
 
 func (m machines) environment() []string {
