@@ -20,7 +20,7 @@ import (
 	"lockd/internal/product/safefile"
 )
 
-// A fault is reported when this number of runs in a row have found it, because a file may be caught while it is written.
+// The runs in a row that must find a fault before it is reported, because a file may be caught while it is written.
 const (
 	editRuns    = 2
 	renewalRuns = 6  // certificates, keys and CAs are replaced one after the other
