@@ -28,6 +28,8 @@ type operatorPage struct {
 
 var operatorPages = []operatorPage{
 	{name: "guarantees.md"},
+	{name: "operate/access.md"},
+	{name: "operate/security.md"},
 	{name: "operate/certificates.md"},
 	{name: "operate/deploy.md"},
 	{name: "operate/members.md", replace: []string{"8c1f03a2b6d94e57", "$(incarnation 4)", "5be20d7741a9c86f", "$(incarnation 2)"}},

@@ -9,7 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// listItem is a new item for one of the lists in a rules file. Each field is key: value, with a value that is also JSON.
+// listItem is a new item for a list in a rules file. Each field is key: value, with a value that is also JSON.
 type listItem []string
 
 // inline returns JSON, so that a file in JSON stays one.
