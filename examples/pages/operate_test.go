@@ -4,11 +4,13 @@ package pages_test
 
 import (
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -38,6 +40,7 @@ var operatorPages = []operatorPage{
 	{name: "operate/sizing.md"},
 	{name: "operate/status.md"},
 	{name: "operate/upgrade.md", release: "7dba1b7c"}, // 0.4.0
+	{name: "operate/web-page.md", replace: []string{"lockd ui", "first-line lockd ui"}},
 }
 
 // TestOperate types the console blocks of each page into one shell, and compares the output as [matches] does. To add
@@ -155,5 +158,17 @@ access rules: enforced`
 		{"enforced", "none", false},
 	} {
 		assert.Equal(t, c.ignored, matches(shown, strings.Replace(shown, c.from, c.to, 1)), "%+v", c)
+	}
+}
+
+func TestAllOutputForOperatorsIsChecked(t *testing.T) {
+	pages, err := fs.Glob(os.DirFS(tree+"/docs"), "operate/*.md")
+	require.NoError(t, err)
+	require.NotEmpty(t, pages)
+	for _, name := range pages {
+		listed := slices.ContainsFunc(operatorPages, func(page operatorPage) bool { return page.name == name })
+		if !listed && strings.Contains(readPage(t, "docs/"+name), "```console") {
+			t.Errorf("no test runs the console blocks of %s: add it to operatorPages", name)
+		}
 	}
 }
