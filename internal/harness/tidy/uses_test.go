@@ -22,7 +22,7 @@ func TestUsesAreTested(t *testing.T) {
 		}
 	}
 	for _, page := range []string{
-		"cron", "leader-election", "adapters", "fencing", "sql", "s3", "jobs", "testing", "migration", "try",
+		"cron", "leader-election", "adapters", "fencing", "sql", "s3", "jobs", "testing", "migration", "../chaos/try",
 	} {
 		blocks := goBlocks.FindAllStringSubmatch(tree.text(t, "docs/use/"+page+".md"), -1)
 		require.NotEmpty(t, blocks)
