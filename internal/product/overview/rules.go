@@ -69,7 +69,7 @@ func (s Statuses) RuleWarnings() (warnings []string) {
 	switch mode := s.Mode(); {
 	case mode == Missing:
 		warnings = []string{"the cluster requires access rules, and serves no client: restart its members with --access-rules"}
-	case mode == Enforced && !hasOwners:
+	case mode == Enforced && !hasOwners && !s.allSupport(lockfsm.AccessVersion):
 		warnings = []string{fmt.Sprintf("sessions have no owners and no quotas until all members run, and support cluster version %d",
 			lockfsm.AccessVersion)}
 	case mode == Mixed:

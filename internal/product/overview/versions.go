@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"lockd/internal/product/clusterversion"
+	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
 )
@@ -39,4 +40,12 @@ func (s Statuses) Binaries() []clusterversion.Member {
 		}
 	}
 	return slices.Collect(maps.Values(members))
+}
+
+// allSupport reports whether every member says that it supports a version. That is then about to come into force.
+func (s Statuses) allSupport(version lockfsm.Version) bool {
+	return !slices.ContainsFunc(s, func(seen server.Inspected) bool {
+		isMissing := func(m raft.Member) bool { return !s.has(m.ID) }
+		return seen.Supports < version || slices.ContainsFunc(seen.Node.Membership.All(), isMissing)
+	})
 }
