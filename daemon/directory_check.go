@@ -17,7 +17,7 @@ func (d *Daemon) watchDirectory() {
 	go d.checks.Watch(selfcheck.Storage, d.closing, func() error {
 		lost, unusable := d.log.Check()
 		if lost != nil {
-			d.checks.Set(selfcheck.Data, fmt.Errorf("%w. Don't restart it: see LockdDataGone in the runbook", lost))
+			d.checks.Set(selfcheck.Data, fmt.Errorf("%w. Don't restart yet: see LockdDataGone in the runbook", lost))
 			return nil
 		}
 		d.checks.Set(selfcheck.Data, nil)
@@ -25,7 +25,7 @@ func (d *Daemon) watchDirectory() {
 			unusable = d.recheckPlacement()
 		}
 		if unusable != nil {
-			return fmt.Errorf("it might not start again: %w", unusable)
+			return fmt.Errorf("the next start may fail: %w", unusable)
 		}
 		return nil
 	})

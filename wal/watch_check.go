@@ -26,9 +26,9 @@ func (l *Log) Check() (lost, unusable error) {
 	}
 	switch lost, displaced := w.checkFiles(), w.isDisplaced(); {
 	case displaced && lost != nil:
-		return errors.New("its data directory was deleted or replaced"), nil
+		return errors.New("the data directory was deleted or replaced"), nil
 	case displaced:
-		return errors.New("its data directory was moved or hidden"), nil
+		return errors.New("the data directory was moved or hidden"), nil
 	case lost != nil:
 		return lost, nil
 	}
@@ -67,7 +67,7 @@ func (w *watchedDirectory) checkFiles() (lost error) {
 		if f := files[name]; f.fault != noFault && f == current[name] {
 			incomplete = incomplete || f.writing.Load() && f.fault != wasOverwritten
 			if lost == nil || name == identityFile {
-				lost = fmt.Errorf("its data file %s was %s", name, f.fault)
+				lost = fmt.Errorf("the data file %s was %s", name, f.fault)
 			}
 		}
 	}
@@ -114,17 +114,17 @@ func (w *watchedDirectory) checkUsable() error {
 	entries, _ := os.ReadDir(w.name) // it is readable, so an error says nothing about the next Open
 	for _, entry := range entries {
 		if entry.Name() == successorFile {
-			return fmt.Errorf("%s says that its cluster was recovered as another one: if so, stop it for good", w.path(successorFile))
+			return fmt.Errorf("%s says that the cluster was recovered as another one: if so, stop the old members", w.path(successorFile))
 		}
 		if w.isStray(entry) {
-			return fmt.Errorf("%s would be taken for a part of its log: move that away", w.path(entry.Name()))
+			return fmt.Errorf("%s would be taken for a part of the log: move that away", w.path(entry.Name()))
 		}
 	}
 	if w.log.Full() || lacksSpace(w.name, w.log.segmentSize) {
-		return errors.New("its disk has no space for another segment of the log: free some")
+		return errors.New("the disk has no space for another segment of the log: free some")
 	}
 	if found, replaced := w.log.Rot(); found > replaced {
-		return errors.New("a file of its log is corrupt: wait until a new snapshot has replaced it")
+		return errors.New("a file of the log is corrupt: wait until a new snapshot has replaced it")
 	}
 	return nil
 }
