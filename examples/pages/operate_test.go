@@ -41,6 +41,9 @@ var operatorPages = []operatorPage{
 	{name: "operate/status.md"},
 	{name: "operate/upgrade.md", release: "7dba1b7c"}, // 0.4.0
 	{name: "operate/web-page.md", replace: []string{"lockd ui", "first-line lockd ui"}},
+	{name: "operate/disks.md"},
+	{name: "operate/recovery.md"},
+	{name: "runbook.md", replace: []string{"5be20d7741a9c86f", "$(incarnation 3)"}},
 }
 
 // TestOperate types the console blocks of each page into one shell, and compares the output as [matches] does. To add
