@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -43,6 +44,8 @@ func (r *release) rollOutAWrongAddress() {
 	require.NoError(r, r.helm("upgrade", "--set="+fetchedKeys+"-mistyped"+clusterCA+bearerFile, "--wait=false"))
 	r.awaitUnready("started without any key", 3)
 	r.requireRefusal(checkFailed, "podAnnotations.next=upgrade")
+	r.requireAsInManual("Install")
+	r.requireAsInManual("The rollout stops")
 	require.NoError(r, r.helmWithoutChart("rollback", "1"))
 	r.awaitRollout()
 	after, _ := r.pods()
@@ -55,10 +58,23 @@ func (r *release) upgradeAfterDeletedData() {
 	volume, err := r.node.claimDirectory(r.Context(), "data-lockd-2")
 	require.NoError(r, err)
 	require.NoError(r, os.RemoveAll(filepath.Join(volume, "data")))
-	await(r.T, "the member notices", func() bool { return strings.Contains(r.node.Log("lockd-2"), "check=data") })
+	await(r.T, "the member notices", func() bool { return strings.Contains(r.node.Log("lockd-2"), `"check":"data"`) })
 	r.requireRefusal(checkFailed, values)
-	require.Contains(r, r.node.Log("lockd-upgrade-check"), "member 2 can't be relied on")
+	r.requireAsInManual("The upgrade is refused")
 	r.deletePods("lockd-2")
 	r.requireVoters(r.connect(), 3)
-	require.NoError(r, r.helm("upgrade", "--set="+values))
+	require.NoError(r, r.helm("upgrade", "--set=upgradeCheckSeconds=60,"+values))
+}
+
+// requireAsInManual requires that the checks before upgrades, which run lockd status, have printed each line that the
+// first console block under a heading shows. Numbers may differ.
+func (r *release) requireAsInManual(heading string) {
+	page, err := os.ReadFile("../../../docs/operate/kubernetes.md")
+	require.NoError(r, err)
+	block := regexp.MustCompile("(?s)# " + heading + "\n.*?```console\n.*?\n(.*?)```").FindSubmatch(page)
+	require.NotNil(r, block, heading)
+	for line := range strings.Lines(string(block[1])) {
+		pattern := strings.NewReplacer(`\.\.\.`, ".*", `\.locks\.`, `\.default\.`).Replace(regexp.QuoteMeta(line))
+		require.Regexp(r, regexp.MustCompile(`\d+`).ReplaceAllString(pattern, `\d+`), r.node.Log("lockd-upgrade-check"))
+	}
 }
