@@ -21,7 +21,8 @@ async function isFree(port) {
 export async function freeBasePort() {
   for (;;) {
     const base = randomInt(12_000, 32_000);
-    const free = await Promise.all([0, 1, 2, 10, 11, 12, 20, 21, 22].map((offset) => isFree(base + offset)));
+    const ports = [0, 10, 20, 30, 40].flatMap((member) => [0, 1, 2].map((offset) => base + member + offset));
+    const free = await Promise.all(ports.map(isFree));
     if (!free.includes(false)) return base;
   }
 }

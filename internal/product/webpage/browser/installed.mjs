@@ -20,13 +20,13 @@ function nextLine({ lines, exited }, pattern) {
 export class InstalledCluster {
   #processes = [];
 
-  static async start(t) {
+  static async start(t, ids = [1, 2, 3]) {
     const cluster = new InstalledCluster();
     cluster.directory = await mkdtemp(`${tmpdir()}/installed-`);
     t.after(() => cluster.#stop());
-    await cluster.#run("setup", `--base-port=${await freeBasePort()}`, "127.0.0.1", "127.0.0.2", "127.0.0.3");
+    await cluster.#run("setup", `--base-port=${await freeBasePort()}`, ...ids.map((id) => `127.0.0.${id}`));
     const serve = (id) => cluster.#spawn("stderr", "serve", configOf(`member-${id}`), `--data=data-${id}`);
-    cluster.members = [1, 2, 3].map(serve);
+    cluster.members = ids.map(serve);
     await cluster.#allLog(/"version":(\d+),"supported":\1/);
     return cluster;
   }
@@ -74,6 +74,10 @@ export class InstalledCluster {
   /** Starts `lockd ui`, and returns the address that it prints. */
   async ui(team) {
     return new URL(await nextLine(this.#spawn("stdout", "ui", configOf(team)), /^http/));
+  }
+
+  transferTo(id) {
+    return this.#run("transfer-leader", configOf("admin"), String(id));
   }
 
   async kill(id) {

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { launch, openPage, see } from "./chromium.mjs";
 import { Cluster } from "./cluster.mjs";
+import { InstalledCluster } from "./installed.mjs";
 
 const MARKUP = `<img src=x onerror=alert(1)>${"w".repeat(200)}`;
 const PHONE = { viewport: { width: 360, height: 740 } };
@@ -23,9 +24,9 @@ async function open(t, answer, options) {
   return openPage(t, browser, (await cluster.roles()).follower, { prepare, ...options });
 }
 
-test("a follower shows the host, lag and version of all members", async (t) => {
+test("a follower shows the host, release, lag and version of all members", async (t) => {
   const page = await open(t, (route) => route.continue());
-  await see(page, "#members", /(127\.0\.0\.1Lag\d+.*Version\d+.*){3}/);
+  await see(page, "#members", /(127\.0\.0\.1lockd \S+Lag\d+.*Version\d+.*){3}/);
   await see(page, "#health", "Healthy");
   assert.ok(await page.locator("#usage").isHidden(), "there are no access rules");
 });
@@ -50,6 +51,7 @@ test("a member without a status is dead only if the leader does not hear from it
   leader.status.progress.find(({ member }) => member === third.id).active = false;
   await see(page, "#members li", `Member ${third.id}dead`);
   await see(page, "#health", "Degraded");
+  assert.deepEqual(await linksOf(page, "danger"), [`${leader.id}-${third.id}`]);
   leader.status = null;
   await page.locator("#members li", { hasText: "dead" }).waitFor({ state: "hidden" });
 });
@@ -82,3 +84,68 @@ test("a quota that is nearly used up stands out, and so does a credential that e
   assert.deepEqual(await page.locator("td.danger").allTextContents(), ["100 of 100", "expired"]);
   assert.ok(await page.locator("#usage .scroller").evaluate((part) => part.scrollWidth === part.clientWidth));
 });
+
+test("each member shows its own release", async (t) => {
+  const json = await cluster.call("/v2/overview");
+  const prepare = (page) => page.route("**/v2/overview", (route) => route.fulfill({ json }));
+  const [first, second, third] = json.members.map(({ status }) => status);
+  [second.release, third.release] = ["7.1.0", ""];
+  const page = await openPage(t, browser, cluster.members[0], { prepare });
+  await see(page, ".release", "7.1.0");
+  const releases = () => page.locator(".release").allTextContents();
+  assert.deepEqual(await releases(), [`lockd ${first.release}`, "lockd 7.1.0", "lockd 0.4.0 or earlier"]);
+
+  await page.route("**/v1/status", (route) => route.fulfill({ json: { ...first, release: undefined } }));
+  await see(page, "#members li:first-child", "or earlier");
+  assert.deepEqual(await releases(), ["lockd 0.4.0 or earlier"], "an old member can't tell what the others run");
+});
+
+/** Counts the elements that are in view with their whole height. */
+function countVisible(page, selector) {
+  return page.locator(selector).evaluateAll(async (elements) => {
+    const entries = await new Promise((resolve) => {
+      const observer = new IntersectionObserver(resolve);
+      for (const element of elements) observer.observe(element);
+    });
+    return entries.filter(({ intersectionRatio }) => intersectionRatio > 0.99).length;
+  });
+}
+
+test("on a laptop, many warnings and identities leave room for eight locks", async (t) => {
+  const many = (make) => Array.from({ length: 40 }, (_, i) => make(i));
+  const tickets = await cluster.holdAll(many((i) => ({ name: `job/${i}` })));
+  t.after(() => cluster.release(...tickets));
+  const json = await cluster.call("/v2/overview");
+  json.warnings = many((i) => `warning ${i} ${"takes two lines ".repeat(18)}`);
+  json.identities = many((i) => ({ identity: `cert:${i}`, sessions: 1, locks: 1, waiters: 0, maxLocks: 10 }));
+  const page = await open(t, (route) => route.fulfill({ json }), { viewport: { width: 1366, height: 768 } });
+  await see(page, "#warning-count", "40 warnings");
+  await see(page, "#count", /4\d locks$/);
+  for (const [selector, minimum] of Object.entries({ ".row": 8, "#warning-list > :first-child": 1, "tbody tr": 3 })) {
+    const visible = await countVisible(page, selector);
+    assert.ok(visible >= minimum, `${visible} of ${selector} are visible`);
+  }
+});
+
+/** Returns the lines of the map that have a tone, each as the members at its ends. */
+function linksOf(page, tone) {
+  return page.locator(`.link.${tone} line`).evaluateAll((lines) => {
+    const at = (x, y) => document.querySelector(`.node [x="${x.baseVal.value}"][y="${y.baseVal.value}"]`).textContent;
+    return lines.map(({ x1, y1, x2, y2 }) => `${at(x1, y1)}-${at(x2, y2)}`);
+  });
+}
+
+for (const size of [3, 5]) {
+  test(`the map of ${size} members joins each leader with all its followers`, async (t) => {
+    const ids = Array.from({ length: size }, (_, i) => String(i + 1));
+    const installed = await InstalledCluster.start(t, ids);
+    const url = await installed.ui("admin");
+    const page = await openPage(t, browser, url.origin, { address: url.href });
+    for (const leader of ids) {
+      await installed.transferTo(leader);
+      await see(page, "body:has(#health.good) .node.leader", leader);
+      const expected = ids.filter((id) => id !== leader).map((id) => `${leader}-${id}`);
+      assert.deepEqual(await linksOf(page, "good"), expected);
+    }
+  });
+}

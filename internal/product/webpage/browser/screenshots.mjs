@@ -62,11 +62,6 @@ async function photograph(page) {
   await see(page, "#history", "expired");
   await see(page, "#holder", "left of");
   await save(page, "web-page");
-  await page.emulateMedia({ colorScheme: "light" });
-  await page.locator("#revoke").click();
-  await page.locator("#reason").fill("hangs on a dead NFS mount");
-  await page.locator("#by").fill("dana");
-  await save(page, "web-page-revoke");
 }
 
 test("a busy cluster", async (t) => {
@@ -91,14 +86,11 @@ test("teams, and a dead member", async (t) => {
   await cluster.hold("app", "app/backup", "--owner=pg_dump@db-3");
   await cluster.kill(3);
   const [browser, url] = [await launch(), await cluster.ui("admin")];
-  const options = { address: url.href, viewport: { width: 1360, height: 860 }, deviceScaleFactor: 1.5 };
+  const options = { address: url.href, viewport: { width: 1366, height: 768 }, deviceScaleFactor: 1.5 };
   const page = await openPage(t, browser, url.origin, options).finally(() => t.after(() => browser.close()));
-  await page.locator(".row", { hasText: "encoders" }).click();
+  await see(page, ".row", "encoders");
+  await cluster.hold("app", "app/report", "--owner=report@web-2");
   await see(page, "#members", "dead");
-  await see(page, "#holders", /[12]\dslease \d/);
+  await see(page, ".row", /report.*1\ds$/);
   await save(page, "web-page-teams");
-  await page.keyboard.press("Escape");
-  await page.setViewportSize({ width: 390, height: 800 });
-  await page.locator("#list").blur();
-  await save(page, "web-page-phone");
 });

@@ -1,5 +1,6 @@
 // Adds teams to a running cluster from `lockd setup`, and uses the page through `lockd ui`.
 import assert from "node:assert/strict";
+import { rm } from "node:fs/promises";
 import { after, before, test } from "node:test";
 import { launch, openPage, see } from "./chromium.mjs";
 import { InstalledCluster } from "./installed.mjs";
@@ -30,10 +31,11 @@ test("a new team holds a lock after one command, and sees it after one more", { 
     await page.locator(".row").click();
     for (const where of ["#identity", "#holder", "#history"]) await see(page, where, "cert:video");
     await see(page, "#holder", /Lease\d+s left/);
-    await see(page, "#usage-rows", /^cert:video1 of 51 of 50 of 5in 36\dd \d+h$/);
     await see(page, "#total-locks", /^1$/);
-    assert.doesNotMatch(await page.content(), /billing/);
     assert.equal(await page.locator(":is(#revoke, #transfer, [id^=sign-]):visible").count(), 0);
+    await page.keyboard.press("Escape");
+    await see(page, "#usage-rows", /^cert:video1 of 51 of 50 of 5in 36\dd \d+h$/);
+    assert.doesNotMatch(await page.content(), /billing/);
   });
 
   await t.test("a team with a secret does not sign in either", async (t) => {
@@ -89,4 +91,17 @@ test("a new team holds a lock after one command, and sees it after one more", { 
     await see(page, "#history", "it hangs");
     assert.deepEqual(await job.exited, [74, null]);
   });
+});
+
+test("a member that has lost its data is a warning, and is neither healthy nor cut off", async (t) => {
+  const cluster = await InstalledCluster.start(t);
+  const page = await open(t, await cluster.ui("app"));
+  await see(page, "#health", "Healthy");
+  const id = await page.locator(".node.follower").last().textContent();
+  await rm(`${cluster.directory}/data-${id}`, { recursive: true });
+  await see(page, "#warning-list", new RegExp(`member ${id}: .*data`));
+  await see(page, "#health", "Degraded");
+  await see(page, "#members .why", "fails its self-check: data");
+  assert.deepEqual(await page.locator(".node.danger").allTextContents(), [id]);
+  assert.equal(await page.locator(".link.good").count(), 2);
 });

@@ -1,4 +1,4 @@
-// The cluster as this member sees it: a map of its links, and a card for each member.
+// The cluster as this member sees it: a map of the leader's links, and a card for each member.
 import { byId, element, fill, find, shape, setPill, userText } from "./dom.js";
 import { membersOf } from "./members.js";
 import { counted, number, span } from "./words.js";
@@ -31,13 +31,14 @@ function placeOf(index, count) {
  */
 function link(member, from, to) {
   const line = shape("line", { x1: from.x, y1: from.y, x2: to.x, y2: to.y });
-  const isMeasured = member.roundTrip > 0 && member.problems.length === 0;
+  const isMeasured = member.roundTrip > 0 && !member.isCutOff;
+  const tone = member.isCutOff ? "danger" : member.isKnown ? "good" : "";
   const [x, y] = [(from.x + to.x) / 2, (from.y + to.y) / 2];
   const label = [
     shape("rect", { x: x - 25, y: y - 9, width: 50, height: 18, rx: 9 }),
     shape("text", { x, y }, span(member.roundTrip)),
   ];
-  return shape("g", { class: `link ${toneOf(member)}` }, line, ...(isMeasured ? label : []));
+  return shape("g", { class: `link ${tone}` }, line, ...(isMeasured ? label : []));
 }
 
 /**
@@ -53,9 +54,9 @@ function node(member, { x, y }) {
 /** @param {MemberView[]} members */
 function map(members) {
   const places = members.map((_, i) => placeOf(i, members.length));
-  const self = places[members.findIndex((member) => member.isSelf)];
+  const hub = places[members.findIndex((member) => member.isHub)]; // a member that lags may not list its leader yet
   return [
-    ...members.flatMap((member, i) => (member.isSelf ? [] : link(member, self, places[i]))),
+    ...members.flatMap((member, i) => (member.isHub || !hub ? [] : link(member, hub, places[i]))),
     ...members.map((member, i) => node(member, places[i])),
   ];
 }
@@ -72,11 +73,12 @@ function card(member) {
     element("strong", "", `Member ${member.id}`),
     element("span", "faint", member.isSelf ? "this one" : ""),
   ];
+  const release = member.release && userText(`lockd ${member.release}`, "release");
   return element(
     "li",
     "",
     element("p", "", ...title, element("span", `badge ${toneOf(member)}`, member.isDead ? "dead" : member.role)),
-    element("p", "host faint", userText(member.address.replace(/:\d+$/, ""))),
+    element("p", "host faint", userText(member.address.replace(/:\d+$/, "")), release),
     member.isDead ? "" : element("dl", "facts", ...facts),
     ...member.problems.map((problem) => element("div", "why", problem)),
   );

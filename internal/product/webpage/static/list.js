@@ -7,7 +7,7 @@ import * as words from "./words.js";
 /** @typedef {import("./mirror.js").Lock} Lock */
 
 /** In pixels. */
-const ROW_HEIGHT = 52;
+const ROW_HEIGHT = 44;
 
 /** So many rows exist above and below those in view. */
 const MARGIN = 4;

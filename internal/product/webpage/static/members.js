@@ -3,8 +3,10 @@ import { milliseconds } from "./words.js";
 
 /**
  * Times are in milliseconds, and 0 if they are not known. `problems` is empty if none is known.
+ * `roundTrip` and `isCutOff` describe the link to the hub: the leader, or the page's member while there is no leader.
  * @typedef {{ id: string, role: string, isSelf: boolean, isKnown: boolean, lag: number | undefined, supports: number,
- *   sync: number, roundTrip: number, problems: string[], address: string, isDead: boolean }} MemberView
+ *   sync: number, roundTrip: number, problems: string[], address: string, isDead: boolean, isHub: boolean,
+ *   isCutOff: boolean, release: string }} MemberView
  * @typedef {import("./api.js").Overview} Overview
  * @typedef {import("./api.js").Status} Status
  */
@@ -16,7 +18,27 @@ function ownProblems(status) {
     status.inDoubt && "in doubt: it has lost its last record",
     status.missingFirst !== "0" && "its log is damaged",
     status.rolledBack && "runs on an old copy of its data",
+    ...(status.problems ?? []).map(({ check }) => `fails its self-check: ${check}`),
   ];
+}
+
+/**
+ * A member before 0.5.0 names no release, and drops those of the others from its overview.
+ * @param {Status} status
+ * @param {Status | null | undefined} own
+ */
+function releaseOf(status, own) {
+  if (!own || (own !== status && !status.release)) return "";
+  return own.release || "0.4.0 or earlier";
+}
+
+/**
+ * Returns what a member knows of its link to another one.
+ * @param {Status | null | undefined} from
+ * @param {string} to
+ */
+function linkOf(from, to) {
+  return { ...from?.links.find((l) => l.member === to), unreached: from?.unreached.find((u) => u.member === to) };
 }
 
 /**
@@ -41,7 +63,9 @@ function viewOf(status, overview, { id, address }) {
     wanted === status.id ? status : overview?.members.find((member) => member.id === wanted)?.status;
   const [isSelf, own] = [id === status.id, statusOf(id)];
   const progress = statusOf(status.leader)?.progress.find((p) => p.member === id);
-  const [link, unreached] = [status.links.find((l) => l.member === id), status.unreached.find((u) => u.member === id)];
+  const hub = status.leader === "0" ? status.id : status.leader;
+  const [fromHub, toHub] = [linkOf(statusOf(hub), id), linkOf(own, hub)];
+  const { sync, unreached } = linkOf(status, id);
   // A member that gives no status is still alive if it leads, or if the leader hears from it.
   const isSilent = !isSelf && id !== status.leader && (progress ? !progress.active : own === null);
   const problems = [
@@ -57,11 +81,14 @@ function viewOf(status, overview, { id, address }) {
     isDead: isSilent && !own && progress !== undefined, // without a leader, it may be this member that is cut off
     role: roleOf(status, id),
     isSelf,
+    isHub: id === hub,
+    isCutOff: isSilent || !!fromHub.unreached || !!toHub.unreached,
     isKnown: !!own || progress !== undefined || id === status.leader,
     lag: progress ? Number(progress.lag) : ownLag,
     supports: own?.supports ?? progress?.supports ?? 0,
-    sync: milliseconds(own?.sync ?? link?.sync),
-    roundTrip: milliseconds(link?.roundTrip),
+    release: releaseOf(status, own),
+    sync: milliseconds(own?.sync ?? sync),
+    roundTrip: milliseconds(fromHub.roundTrip ?? toHub.roundTrip),
     problems,
   };
 }
