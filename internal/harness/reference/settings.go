@@ -13,7 +13,7 @@ import (
 )
 
 // commonFrom is the number of commands from which a flag that they share is described once, and not with each.
-const commonFrom = 5
+const commonFrom = 3
 
 // Sources returns the environment variable and the configuration key of a flag, or "" for one that it doesn't have.
 type Sources func(flag string) (variable, key string)
