@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -38,7 +39,19 @@ func (c *Config) preflight(running *Daemon) error {
 	if err := c.checkDirectory(recovered); err != nil {
 		return err
 	}
+	if running != nil && c.AccessRules == "" && running.needsItsRules() {
+		return errors.New("access-rules was removed, so it would serve no client: put it back, or run lockd access disable")
+	}
 	return c.probeListeners(running)
+}
+
+// needsItsRules reports whether the node has access rules, and is known to serve no client without them.
+func (d *Daemon) needsItsRules() bool {
+	if d.config.AccessRules == "" {
+		return false
+	}
+	v, err := d.observe(context.Background())
+	return err == nil && v.rulesRequired
 }
 
 // peekLog is openLog without its effects.

@@ -1,20 +1,15 @@
 package daemon
 
 import (
-	"context"
 	"errors"
 	"maps"
 	"net"
 	"slices"
 	"syscall"
-	"time"
 )
 
 // firstUnprivilegedPort is the lowest port that every user may bind.
 const firstUnprivilegedPort = 1024
-
-// probeLookupTimeout keeps silent name servers from making a running node's self-check overdue.
-const probeLookupTimeout = 2 * time.Second
 
 // probeListeners returns the error that listen would. running may be nil.
 func (c *Config) probeListeners(running *Daemon) error {
@@ -64,7 +59,7 @@ type listenProbe struct {
 func (p *listenProbe) try(address string) (err error) {
 	at, unchanged := p.own[address]
 	if !unchanged {
-		if at, err = p.resolve(address); err != nil {
+		if at, err = net.ResolveTCPAddr("tcp", address); err != nil {
 			return err
 		}
 	}
@@ -76,21 +71,6 @@ func (p *listenProbe) try(address string) (err error) {
 		return nil
 	}
 	return p.bind(*at)
-}
-
-// resolve returns the address that net.Listen would choose.
-func (p *listenProbe) resolve(address string) (*net.TCPAddr, error) {
-	if host, port, _ := net.SplitHostPort(address); host != "" && p.own != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), probeLookupTimeout)
-		defer cancel()
-		found, err := net.DefaultResolver.LookupIPAddr(ctx, host)
-		if err != nil {
-			return nil, err
-		}
-		preferred := max(0, slices.IndexFunc(found, func(a net.IPAddr) bool { return a.IP.To4() != nil }))
-		address = net.JoinHostPort(found[preferred].String(), port)
-	}
-	return net.ResolveTCPAddr("tcp", address)
 }
 
 // bind listens for a moment. Another process binds the real port only to test its privilege: it can't tell who has

@@ -24,6 +24,7 @@ type view struct {
 	callers                int
 	renewals               uint64
 	lacksRules             bool
+	rulesRequired          bool
 }
 
 // viewRequest asks the loop for a view of the server. The channel must have room for it.
@@ -45,6 +46,7 @@ func (l *loop) view() view {
 		statistics: l.server.Statistics(), depths: l.server.Depths(), status: l.server.Node().Status(),
 		behind: l.server.Behind(), oldestGrant: l.server.Machine().OldestGrant(), locks: l.lockMeters,
 		counts: l.server.Machine().Counts(), version: l.server.Machine().Version(), callers: len(l.callers), renewals: l.renewals,
+		rulesRequired: l.server.Machine().RulesRequired(),
 	}
 }
 

@@ -121,4 +121,4 @@ func TestADurationInDaysIsGivenInHours(t *testing.T) {
 	require.ErrorContains(t, root.Execute(), "write 48h")
 }
 
-func TestNoFlagDropsARepeatedValueSilently(t *testing.T) { reference.CheckRepeats(t, rootCommand()) }
+func TestNoListDropsARepeatedValueSilently(t *testing.T) { reference.CheckRepeats(t, rootCommand()) }

@@ -65,7 +65,6 @@ every failure can be repeated.
 	commandline.AddGroup(root, "Commands for developers of lockd", exploreCommand(), mutantsCommand(), coverageCommand())
 	commandline.RefuseUnknownHelpTopics(root, fmt.Errorf)
 	addProgressAndVerdicts(root)
-	commandline.WatchRepeats(root, "seed", "nodes", "clients")
 	return root
 }
 

@@ -100,8 +100,9 @@ client's settings and its rule.`,
 			})
 		})
 		if err == nil {
-			say(command, fmt.Sprintf("the identity of this client is %[1]s. Under access rules it needs a rule on every "+
-				"member, such as {identities: [%[1]q], rights: [lock, see], prefixes: [%[2]q]}",
+			say(command, fmt.Sprintf("the identity of this client is %[1]s. It can read the status and the metrics. "+
+				"To use locks under access rules, it needs a rule on every member, "+
+				"such as {identities: [%[1]q], rights: [lock, see], prefixes: [%[2]q]}",
 				access.FromCertificate+name, name+"/"))
 		}
 		return err

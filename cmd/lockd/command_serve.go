@@ -70,8 +70,8 @@ without dropping connections. All other settings are read only at startup. SIGHU
 terminal does not either.
 
 --check reads the settings and the files that they name, changes nothing, and exits with the code that a start would
-have. It also exits with 71 for a certificate that is not valid now, or that other members would refuse. Run it as the
-member's user. It works beside the running member, so a port or a data directory that is in use is no error.
+have. It also exits with 71 for a certificate that is not valid now, and warns of one that other members may refuse. Run
+it as the member's user. It works beside the running member, so a port or a data directory that is in use is no error.
 
 On SIGTERM or SIGINT the member transfers leadership and exits. A second signal makes it exit immediately.`,
 	}

@@ -78,7 +78,7 @@ func TestCertSaysWhatANewCertificateNeedsUnderRules(t *testing.T) {
 	succeed(t, "setup a --into .")
 	require.Contains(t, lockd(nil, "cert", "member", "member-2", "b", "--ca", "ca").errors, "a copy of their access.yaml")
 	advice := lockd(nil, "cert", "client", "teams/billing", "--ca", "ca").errors
-	require.Contains(t, advice, "the identity of this client is cert:billing")
+	require.Contains(t, advice, "the identity of this client is cert:billing. It can read the status and the metrics.")
 	_, rule, _ := strings.Cut(advice, "such as ")
 	require.NoError(t, os.WriteFile("rules.yaml", []byte("rules:\n  - "+rule), 0o600))
 	succeed(t, "access test cert:billing lock billing/a --access-rules rules.yaml")

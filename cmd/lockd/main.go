@@ -74,7 +74,6 @@ file that --config names. A flag overrides a variable, and a variable overrides 
 		newAccess())
 	commandline.AddGroup(root, "Commands for installation", newSetup(), newCert())
 	root.AddCommand(newExitCodes())
-	commandline.WatchRepeats(root, "seat")
 	commandline.RefuseUnknownHelpTopics(root, usageError)
 	return root
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -30,14 +30,16 @@ func (s *serveFlags) runCheck(command *cobra.Command) error {
 	if err := checkStart(config, nil); err != nil {
 		return err
 	}
-	if err := s.checkCertificates(config, time.Now()); err != nil {
+	if err := s.renewals.check(certificates.Use.Valid); err != nil {
 		return err
 	}
-	if err := s.renewals.checkExpiry(); err != nil {
-		say(command, err.Error())
+	for _, doubt := range []error{s.verifyAsPeer(config), s.renewals.checkExpiry()} {
+		if doubt != nil {
+			say(command, "warning: "+doubt.Error())
+		}
 	}
 	data := "its data in"
-	if entries, _ := os.ReadDir(s.data); len(entries) == 0 {
+	if !exists(filepath.Join(s.data, "identity")) { // a new file system has lost+found
 		data = "the empty data directory"
 	}
 	_, err = fmt.Fprintf(command.OutOrStdout(), "ok: member %d would start with %s %s\n", s.id, data, s.data)
@@ -52,17 +54,17 @@ func checkStart(config daemon.Config, running *daemon.Daemon) error {
 	return nil
 }
 
-// checkCertificates finds certificates with which a member starts, and can't serve. It does not verify the one for
-// clients: only they know their CAs, and the name of a proxy that they may dial.
-func (s *serveFlags) checkCertificates(config daemon.Config, now time.Time) error {
-	if err := s.renewals.check(certificates.Use.Valid, now); err != nil || s.peerTLS == nil {
-		return err
+// verifyAsPeer returns only a doubt, because the other members may have other CAs and addresses than this one. There is
+// no such check for clients: only they know their CAs, and the name of a proxy that they may dial.
+func (s *serveFlags) verifyAsPeer(config daemon.Config) error {
+	if s.peerTLS == nil {
+		return nil
 	}
 	host, _, _ := net.SplitHostPort(config.Members[config.Member])
 	if isWildcard(host) {
 		host = ""
 	}
-	if err := s.peerTLS.VerifyAsPeer(host, now); err != nil {
+	if err := s.peerTLS.VerifyAsPeer(host, time.Now()); err != nil {
 		return fmt.Errorf("members with this --peer-ca and --peers would refuse --peer-cert %s: %w", s.peerFiles.Certificate, err)
 	}
 	return nil
@@ -70,16 +72,16 @@ func (s *serveFlags) checkCertificates(config daemon.Config, now time.Time) erro
 
 // checkExpiry is the self-check of the certificates in use.
 func (r certificateReloaders) checkExpiry() error {
-	if err := r.check(certificates.Use.Fresh, time.Now()); err != nil {
+	if err := r.check(certificates.Use.Fresh); err != nil {
 		return fmt.Errorf("%s: renew the certificates", oneLine(err))
 	}
 	return nil
 }
 
-func (r certificateReloaders) check(test func(certificates.Use, time.Time) error, now time.Time) error {
+func (r certificateReloaders) check(test func(certificates.Use, time.Time) error) error {
 	var errs []error
 	for _, use := range r.uses() {
-		errs = append(errs, test(use, now))
+		errs = append(errs, test(use, time.Now()))
 	}
 	return errors.Join(errs...)
 }

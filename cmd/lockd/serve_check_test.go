@@ -127,12 +127,16 @@ var uselessCertificates = map[string]memberEdit{
 	"not 127.0.0.9":           withSettings("peers: 1=127.0.0.9:7401", "peer-listen: 127.0.0.1:0"),
 }
 
-func TestCheckRefusesCertificatesThatCannotServe(t *testing.T) {
+func TestCheckRefusesAnExpiredCertificateAndWarnsOfADoubtfulOne(t *testing.T) {
 	for text, edit := range uselessCertificates {
 		m := newMemberFiles(t)
 		edit(m)
 		got := lockd(nil, m.arguments("--check")...)
-		require.Equal(t, exitSystem, got.code)
+		if strings.Contains(text, "expired") {
+			require.Equal(t, exitSystem, got.code)
+		} else {
+			require.Zero(t, got.code, text)
+		}
 		require.Contains(t, got.errors, text)
 	}
 }
@@ -143,8 +147,14 @@ func TestCheckCreatesNothingAndOnlyMentionsANearExpiry(t *testing.T) {
 	got := lockd(nil, m.arguments("--check")...)
 	require.Zero(t, got.code)
 	require.Contains(t, got.out, "would start with the empty data directory")
-	require.Contains(t, got.errors, "--peer-cert expires at")
+	require.Contains(t, got.errors, "warning: --peer-cert expires at")
 	require.NoDirExists(t, m.path("data"))
+}
+
+func TestCheckDoesNotTakeANewFileSystemForData(t *testing.T) {
+	m := newMemberFiles(t)
+	require.NoError(t, os.MkdirAll(m.path("data/lost+found"), 0o700))
+	require.Contains(t, lockd(nil, m.arguments("--check")...).out, "the empty data directory")
 }
 
 func TestNoVariableTurnsAMemberIntoACheck(t *testing.T) {
@@ -182,5 +192,5 @@ func TestTheStatusAndTheUnitCheckAMemberWithItsOwnArgumentsAndVariables(t *testi
 
 	wrapper := check(os.Getpid())
 	require.Zero(t, wrapper.code)
-	require.Contains(t, wrapper.errors, "is not checked")
+	require.Contains(t, wrapper.errors, "warning: the configuration of process")
 }

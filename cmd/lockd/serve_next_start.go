@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"lockd/daemon"
 	"lockd/internal/product/certificates"
@@ -23,8 +22,7 @@ import (
 // The runs in a row that must find a fault before it is reported, because a file may be caught while it is written.
 const (
 	editRuns    = 2
-	renewalRuns = 6  // certificates, keys and CAs are replaced one after the other
-	lookupRuns  = 15 // a name server may deny a name for a moment
+	renewalRuns = 6 // certificates, keys and CAs are replaced one after the other
 )
 
 // nextStart is the self-check of a running member's configuration.
@@ -33,9 +31,8 @@ type nextStart struct {
 	running    *serveFlags
 	file       string // of the settings; empty if there is none to read again
 	binary     string // empty if it can't be found by its name
-	// tolerated is what checkCertificates has said at the start. The other members may have other CAs and addresses
-	// than this one. If they do refuse it, the status shows that already.
-	tolerated error
+	// acceptsItself says that verifyAsPeer has passed at the start. If not, it tells nothing about this cluster.
+	acceptsItself bool
 
 	loaded loadedSettings
 	rules  credentials.Validator
@@ -53,7 +50,7 @@ type loadedSettings struct {
 }
 
 func newNextStart(i invocation, file string, running *serveFlags, config daemon.Config) *nextStart {
-	n := &nextStart{invocation: i, running: running, tolerated: running.checkCertificates(config, time.Now())}
+	n := &nextStart{invocation: i, running: running, acceptsItself: running.verifyAsPeer(config) == nil}
 	if _, err := os.Stat(file); err == nil && !isStream(file) {
 		n.file = file
 	}
@@ -66,13 +63,10 @@ func newNextStart(i invocation, file string, running *serveFlags, config daemon.
 // check returns the fault to report.
 func (n *nextStart) check(node *daemon.Daemon) error {
 	needed, err := n.find(node)
-	if lookup, is := errors.AsType[*net.DNSError](err); is {
-		if !lookup.IsNotFound {
-			return n.reported // the name servers have given no verdict
-		}
-		needed, err = lookupRuns, fmt.Errorf("it would listen at %s, which the name servers don't know", lookup.Name)
+	if lookup, is := errors.AsType[*net.DNSError](err); is { // whose text may differ each time
+		err = fmt.Errorf("it would listen at %s, which can't be resolved", lookup.Name)
 	}
-	if !sameText(err, n.last) {
+	if fmt.Sprint(err) != fmt.Sprint(n.last) {
 		n.last, n.runs = err, 0
 	}
 	n.runs++
@@ -83,8 +77,6 @@ func (n *nextStart) check(node *daemon.Daemon) error {
 	}
 	return n.reported
 }
-
-func sameText(a, b error) bool { return fmt.Sprint(a) == fmt.Sprint(b) }
 
 // find returns the first fault, and the number of runs after which it counts.
 func (n *nextStart) find(node *daemon.Daemon) (int, error) {
@@ -104,12 +96,18 @@ func (n *nextStart) find(node *daemon.Daemon) (int, error) {
 	if err := cmp.Or(n.compare(next.flags), n.checkRules(next.flags.accessRules), checkStart(next.config, node)); err != nil {
 		return editRuns, err
 	}
-	now := time.Now()
-	err := next.flags.checkCertificates(next.config, now)
-	if sameText(err, n.tolerated) || sameText(err, n.running.renewals.check(certificates.Use.Valid, now)) {
-		return 0, nil // checkExpiry reports the latter
+	return renewalRuns, n.checkCertificates(next)
+}
+
+// checkCertificates finds certificates with which the member would start, and not serve.
+func (n *nextStart) checkCertificates(next loadedSettings) error {
+	if n.running.renewals.check(certificates.Use.Valid) != nil {
+		return nil // checkExpiry reports that
 	}
-	return renewalRuns, err
+	if err := next.flags.renewals.check(certificates.Use.Valid); err != nil || !n.acceptsItself {
+		return err
+	}
+	return next.flags.verifyAsPeer(next.config)
 }
 
 // refresh loads the settings again if a file has changed, or after a fault, which may have been a passing one.
@@ -152,20 +150,19 @@ func (n *nextStart) compare(next *serveFlags) error {
 		return fmt.Errorf("id has changed from %d to %d", now.id, next.id)
 	case !isSameFile(next.data, now.data):
 		return fmt.Errorf("data has changed to %s, but the member's data is in %s", next.data, now.data)
-	case next.accessRules == "" && now.accessRules != "":
-		return errors.New("access-rules was removed, so it would serve no client, unless you have run lockd access disable")
 	case given(next.peerFiles) != given(now.peerFiles):
 		return errors.New("TLS between members was turned on or off, so it would reach only members with the same change")
 	}
 	return nil
 }
 
-// checkRules leaves out the file in use, which has a warning of its own. It hides the cause, which may quote the file.
+// checkRules leaves out the file in use, which has a warning of its own. It hides the cause, which may quote the file,
+// and the path, in whose place somebody may have written the rules.
 func (n *nextStart) checkRules(path string) error {
 	if path == "" || path == n.running.accessRules || isStream(path) || n.rules.Check(path) == nil {
 		return nil
 	}
-	return fmt.Errorf("the access rules in %s can't be used; lockd serve --check says why", path)
+	return errors.New("the new access-rules can't be used; lockd serve --check says why")
 }
 
 // publicText leaves out what may be a secret that was pasted into the file, because every client reads the status.

@@ -2,13 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
+	"crypto/sha256"
 	"fmt"
 	"log/slog"
 	"maps"
 	"net"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -39,7 +38,7 @@ func (m *memberFiles) start() (*nextStart, *daemon.Daemon) {
 
 // verdict returns what the check says of a lasting state.
 func (n *nextStart) verdict(node *daemon.Daemon) (err error) {
-	for range lookupRuns {
+	for range renewalRuns {
 		err = n.check(node)
 	}
 	return err
@@ -58,11 +57,12 @@ func TestAMemberWarnsOfItsNextStartWithoutQuotingSecrets(t *testing.T) {
 		"id has changed":           withSettings("id: 2", "peers: 2=127.0.0.1:1"),
 		"data has changed":         withSettings("data: $CONFIG_DIR/other"),
 		"without --above":          withSettings("above: 7"),
-		"access-rules was removed": withSettings("access-rules:"),
+		"can't be resolved":        withSettings("peer-listen: no..name:7401"), // which no name server is asked for
+		"the new access-rules":     withSettings("access-rules: |\n  rules: [{identities: hunter2}]"),
 		"turned on or off":         withSettings("peer-cert:", "peer-key:", "peer-ca:"),
 		"already in use":           withSettings("listen: " + taken.Addr().String()),
 		"lockd.yaml: no such file": func(m *memberFiles) { require.NoError(t, os.Remove(m.path(configName))) },
-		"new.yaml can't be used": func(m *memberFiles) {
+		"access-rules can't be used": func(m *memberFiles) {
 			m.write("new.yaml", "hunter2: []")
 			m.set("access-rules: $CONFIG_DIR/new.yaml")
 		},
@@ -126,6 +126,28 @@ func TestAMemberMayHaveStartedWithOnlyTheCAsOfTheOthers(t *testing.T) {
 	m := newMemberFiles(t)
 	m.write("ca.pem", string(fixture.NewAuthority(t, "others").PEM))
 	next, node := m.start()
+	require.NoError(t, os.Rename(m.path("cert.pem"), m.path("renewed.pem")))
+	m.set("peer-cert: $CONFIG_DIR/renewed.pem")
+	require.NoError(t, next.verdict(node))
+	require.Zero(t, lockd(nil, m.arguments("--check")...).code)
+}
+
+func TestRulesMayBeRemovedOnceTheyAreDisabled(t *testing.T) {
+	t.Parallel()
+	m, secret := newMemberFiles(t), newSecret()
+	rules := fmt.Sprintf("secrets: [{name: a, sha256: '%x'}]\n", sha256.Sum256([]byte(secret))) +
+		"rules: [{identities: 'secret:a', rights: [lock, manage], names: job}]\n"
+	m.write("access.yaml", rules)
+	m.write(secretName, secret)
+	next, node := m.start()
+	flags := " --endpoints " + node.ClientAddress() + " --credential-file " + m.path(secretName)
+	succeed(t, "acquire job --ttl 1h"+flags)
+	m.set("access-rules:")
+	require.ErrorContains(t, next.verdict(node), "access-rules was removed")
+
+	m.write("access.yaml", rules+"report-only: true\n")
+	node.ReloadAccessRules()
+	await(t, func() bool { return lockd(nil, strings.Fields("access disable"+flags)...).code == 0 })
 	require.NoError(t, next.verdict(node))
 }
 
@@ -153,21 +175,4 @@ func TestAPipeIsNotReadAgainButTheFilesThatItNamedAre(t *testing.T) {
 		m.write("key.pem", "")
 		require.ErrorContains(t, next.verdict(node), "PEM data")
 	}
-}
-
-func TestNameServersThatFailCauseNoWarning(t *testing.T) {
-	if os.Getenv("TEST_OWN_RESOLVER") == "" { // members of other tests use the resolver of this process
-		alone := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
-		alone.Env = append(os.Environ(), "TEST_OWN_RESOLVER=1")
-		output, err := alone.CombinedOutput()
-		require.NoError(t, err, "%s", output)
-		return
-	}
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
-		return nil, errors.New("the name server is down")
-	}}
-	m := newMemberFiles(t)
-	next, node := m.start()
-	m.set("peer-listen: member.invalid:7401")
-	require.NoError(t, next.verdict(node))
 }

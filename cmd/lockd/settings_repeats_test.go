@@ -9,10 +9,16 @@ import (
 	"lockd/internal/harness/reference"
 )
 
-func TestNoFlagDropsARepeatedValueSilently(t *testing.T) {
+func TestNoListDropsARepeatedValueSilently(t *testing.T) {
 	reference.CheckRepeats(t, newRoot(nil))
-	require.Contains(t, lockd(nil, "serve", "--client-ca=a", "--client-ca=b").errors, `--client-ca is given more than once, and only "b" counts`)
 	require.Contains(t, lockd(nil, "serve", "--peers=1=a:1", "--peers=1=b:1").errors, `only "1=b:1" counts`)
+}
+
+// cron mails whatever a job prints.
+func TestAScriptOverridesAFlagSilently(t *testing.T) {
+	got := lockd(nil, "version", "--config", "missing.yaml", "--config", configuration(t, "timeout: 1s\n"))
+	require.Zero(t, got.code)
+	require.Empty(t, got.errors)
 }
 
 func TestRepeatedPeersReplaceTheVariableAndTheFile(t *testing.T) {

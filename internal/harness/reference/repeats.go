@@ -8,14 +8,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
-
-	"lockd/internal/product/commandline"
 )
 
 // describesList matches the help of a flag that takes several values.
 var describesList = regexp.MustCompile("comma-separated|,\\.\\.\\.|`(regexp|[a-z]+[^s]s)`")
 
-// CheckRepeats gives the flags of each command twice. A list must keep both values, and any other text must warn.
+// CheckRepeats gives each list flag of each command twice. It must keep both values.
 func CheckRepeats(t *testing.T, root *cobra.Command) {
 	for _, command := range Commands(root) {
 		flags := command.LocalFlags()
@@ -23,19 +21,13 @@ func CheckRepeats(t *testing.T, root *cobra.Command) {
 			_, isSlice := flag.Value.(pflag.SliceValue)
 			kind, name := flag.Value.Type(), command.CommandPath()+" --"+flag.Name
 			isList := isSlice || describesList.MatchString(flag.Usage) && !strings.Contains(kind, "int")
-			if flag.Hidden || !isList && kind != "string" {
+			if flag.Hidden || !isList {
 				return
 			}
 			unit := map[string]string{"durationSlice": "s"}[kind]
 			assert.NoError(t, flags.Set(flag.Name, "11"+unit), name)
 			assert.NoError(t, flags.Set(flag.Name, "22"+unit), name)
-			warnings := strings.Join(commandline.RepeatWarnings(flags), "\n")
-			assert.Equal(t, !isList, strings.Contains(warnings, "--"+flag.Name+" "), name)
-			if isList {
-				assert.Regexp(t, `^\[?11s?[,|]22s?]?$`, flag.Value.String(), name)
-			} else {
-				assert.Equal(t, "22", flag.Value.String(), name)
-			}
+			assert.Regexp(t, `^\[?11s?[,|]22s?]?$`, flag.Value.String(), name)
 		})
 	}
 }

@@ -2,10 +2,8 @@ package commandline
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
-	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
 
@@ -25,23 +23,7 @@ func Accumulate(flags *pflag.FlagSet, name string, join Join) {
 	flag.Value = &repeatable{Value: flag.Value, join: join}
 }
 
-// WatchRepeats prepares a command and all below it for RepeatWarnings. It covers the flags that a user could take for
-// lists: those with a text, and those with the given names. Repeating one is no error, because scripts override flags.
-func WatchRepeats(command *cobra.Command, names ...string) {
-	watch := func(flag *pflag.Flag) {
-		_, watched := flag.Value.(*repeatable)
-		if !watched && AliasOf(flag) == "" && (flag.Value.Type() == "string" || slices.Contains(names, flag.Name)) {
-			flag.Value = &repeatable{Value: flag.Value, join: func(_, _ string) (string, bool) { return "", false }}
-		}
-	}
-	command.Flags().VisitAll(watch)
-	command.PersistentFlags().VisitAll(watch)
-	for _, child := range command.Commands() {
-		WatchRepeats(child, names...)
-	}
-}
-
-// RepeatWarnings names each flag that has lost a value to a later one.
+// RepeatWarnings names each list that has lost a value to a later one.
 func RepeatWarnings(flags *pflag.FlagSet) (warnings []string) {
 	flags.VisitAll(func(flag *pflag.Flag) {
 		if r, is := flag.Value.(*repeatable); is && r.replaced {
