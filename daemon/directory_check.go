@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"lockd/internal/product/preflight"
 	"lockd/internal/product/selfcheck"
 )
 
@@ -15,7 +16,7 @@ func (d *Daemon) watchDirectory() {
 		return
 	}
 	go d.checks.Watch(selfcheck.Storage, d.closing, func() error {
-		lost, unusable := d.log.Check()
+		lost, unusable := preflight.CheckLog(d.log)
 		if lost != nil {
 			d.checks.Set(selfcheck.Data, fmt.Errorf("%w. Don't restart yet: see LockdDataGone in the runbook", lost))
 			return nil

@@ -12,6 +12,7 @@ import (
 
 	"lockd/internal/product/boottime"
 	"lockd/internal/product/formation"
+	"lockd/internal/product/preflight"
 	"lockd/raft"
 	"lockd/server"
 	"lockd/transport"
@@ -85,7 +86,8 @@ func (d *Daemon) openFiles() (_ *wal.Log, _ wal.Recovered, err error) {
 	if d.directory, err = os.Stat(d.config.Directory); err != nil {
 		return nil, wal.Recovered{}, err
 	}
-	return wal.OpenWatched(d.config.Directory, options)
+	open := preflight.OpenWatchedLog.(func(string, wal.Options) (*wal.Log, wal.Recovered, error))
+	return open(d.config.Directory, options)
 }
 
 func (d *Daemon) openLog() (wal.Recovered, error) {

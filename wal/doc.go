@@ -174,14 +174,15 @@
 //
 // # When files are taken away while the log is in use
 //
-// A member whose files are deleted still has everything in memory, and an exit would destroy that. So a log from
-// OpenWatched goes on, and Log.Check reports the loss. It holds a handle of its directory, and stays durable when the
-// directory is moved or hidden. It never writes to another directory that takes the path. If its own is deleted, or
-// holds another identity, new files are discarded. Sync promises nothing for a segment that is deleted or discarded.
+// A member whose files are deleted still has everything in memory, and an exit would destroy that. So the log of
+// package daemon goes on, and a periodic check reports the loss (watch.go). A log from Open has no such check. The
+// watched log holds a handle of its directory, and stays durable when the directory is moved or hidden. It never writes
+// to another directory that takes the path. If its own is deleted, or holds another identity, new files are discarded.
+// Sync promises nothing for a segment that is deleted or discarded.
 //
 // Open notices a lost file by the records after it. Nothing follows the segment in use, so an old copy of that one
-// would pass for the whole log. Check and Close therefore create log.incomplete, which stays until all files that the
-// log needs are intact again. A crash before the next Check leaves no such file. OpenSalvage ignores it.
+// would pass for the whole log. The check and Close therefore create log.incomplete, which stays until all files that
+// the log needs are intact again. A crash before the next check leaves no such file. OpenSalvage lists it as damage.
 //
 // # What Open does
 //

@@ -42,6 +42,14 @@ func readAllInto(memory []byte, file File) ([]byte, error) {
 // fsynced before the rename, and the rename before replaceFile returns. ErrDiskFull: there is no free space, and the
 // old file stays.
 func replaceFile(directory FS, name string, size int64, write func(File) error) error {
+	err := writeAndRename(directory, name, size, write)
+	if errors.Is(err, fs.ErrNotExist) { // somebody has deleted the unfinished file
+		return writeAndRename(directory, name, size, write)
+	}
+	return err
+}
+
+func writeAndRename(directory FS, name string, size int64, write func(File) error) error {
 	file, err := recreate(directory, name+newSuffix)
 	if err != nil {
 		return err

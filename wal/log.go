@@ -17,6 +17,7 @@ type Log struct {
 	directory       FS
 	lock            io.Closer
 	identity        atomic.Pointer[Identity]
+	changesIdentity atomic.Bool  // the file may be ahead of identity
 	damagedIdentity *DamageError // the copy that Open found damaged; nil: both were intact
 	segmentSize     int64
 	snapshots       snapshotStore

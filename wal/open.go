@@ -115,8 +115,7 @@ func checkedIdentity(directory FS, options Options, files files) (Identity, *Dam
 		return Identity{}, nil, false, retired(directory)
 	}
 	if files.incomplete {
-		const reason = "its end was deleted or replaced while the member ran, as the file " + incompleteFile + " says"
-		return Identity{}, nil, false, &DamageError{File: "the log", Reason: reason}
+		return Identity{}, nil, false, incompleteError()
 	}
 	identity, damaged, found, err := readIdentity(directory)
 	switch {
@@ -130,6 +129,8 @@ func checkedIdentity(directory FS, options Options, files files) (Identity, *Dam
 }
 
 func (l *Log) setIdentity(identity Identity) error {
+	l.changesIdentity.Store(true)
+	defer l.changesIdentity.Store(false)
 	write := func(file File) error {
 		_, err := file.WriteAt(encodeIdentity(identity), 0)
 		return err

@@ -92,6 +92,9 @@ func (s *Salvage) read() error {
 	if err := s.readLog(files.segments); err != nil {
 		return err
 	}
+	if files.incomplete {
+		s.Damage = append(s.Damage, incompleteError())
+	}
 	s.boundDamage()
 	return nil
 }

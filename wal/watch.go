@@ -8,12 +8,18 @@ import (
 	"path/filepath"
 	"sync"
 	"syscall"
+
+	"lockd/internal/product/preflight"
 )
 
-// OpenWatched is Open for an existing directory of the operating system. The log keeps working if the directory or its
-// files are deleted, moved or replaced, though its records may then not be durable. So call Log.Check every few
-// seconds.
-func OpenWatched(directory string, options Options) (*Log, Recovered, error) {
+func init() {
+	preflight.OpenWatchedLog = openWatched
+	preflight.CheckLog = func(log any) (lost, unusable error) { return log.(*Log).check() }
+}
+
+// openWatched is Open for an existing directory of the operating system. The log keeps working if the directory or its
+// files are deleted, moved or replaced, though its records may then not be durable. So check it every few seconds.
+func openWatched(directory string, options Options) (*Log, Recovered, error) {
 	w, err := holdDirectory(directory)
 	if err != nil {
 		return nil, Recovered{}, fmt.Errorf("open log: %w", err)
@@ -39,8 +45,9 @@ type watchedDirectory struct {
 	mutex    sync.Mutex
 	expected map[string]*expectedFile // nil for a name that the log is creating, renaming or removing
 
-	markerMutex sync.Mutex // guards incompleteFile and closed
-	closed      bool
+	checkMutex sync.Mutex // guards incompleteFile and the fields below
+	lost       error      // as last found
+	closed     bool
 }
 
 // holdDirectory locks the directory itself, which keeps a second process out after lockFile was deleted. Not every file
@@ -76,7 +83,11 @@ func (w *watchedDirectory) adopt(l *Log) error {
 		ends[snapshotName(index)] = 0
 	}
 	for _, s := range append([]*segment{l.tail}, l.sealed...) {
-		if s != nil {
+		switch {
+		case s == nil:
+		case s.number < l.firstSegment: // it may be damaged, and no Open reads it
+			ends[s.name()] = 0
+		default:
 			ends[s.name()] = s.end
 		}
 	}
@@ -107,16 +118,19 @@ func (w *watchedDirectory) forget(name string) {
 	delete(w.expected, name)
 }
 
-// change runs an operation, unless another node's data was put into the directory. It ignores fs.ErrNotExist.
+// change runs an operation, unless another node's data was put into the directory. It ignores fs.ErrNotExist
+// only if the identity is gone too: a member that could restart must not discard anything.
 func (w *watchedDirectory) change(operation func() error) error {
 	identity, _, found, err := readIdentity(w.osDirectory)
 	if err == nil && found && identity.Incarnation != w.log.Identity().Incarnation {
 		return nil
 	}
-	if err := operation(); !errors.Is(err, fs.ErrNotExist) {
-		return err
+	if err = operation(); errors.Is(err, fs.ErrNotExist) {
+		if _, err := w.root.Lstat(identityFile); errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
 	}
-	return nil
+	return err
 }
 
 func (w *watchedDirectory) Create(name string) (File, error) {
@@ -154,7 +168,7 @@ func (w *watchedDirectory) Rename(from, to string) error {
 
 func (w *watchedDirectory) Remove(name string) error {
 	removed := w.expect(name, nil)
-	if err := w.change(func() error { return w.osDirectory.Remove(name) }); err != nil {
+	if err := w.change(func() error { return w.osDirectory.Remove(name) }); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		w.expect(name, removed)
 		return err
 	}

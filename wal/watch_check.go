@@ -16,14 +16,14 @@ import (
 // incompleteFile is empty. While it is there, Open refuses the directory.
 const incompleteFile = "log.incomplete"
 
-// Check compares the directory of a log from OpenWatched with what the log has written. It returns lost if the path no
-// longer leads to those files, and otherwise unusable if something else may make the next Open fail. Both are nil for
-// other logs. Check is for one goroutine at a time, which may be another one than the log's.
-func (l *Log) Check() (lost, unusable error) {
-	w, is := l.directory.(*watchedDirectory)
-	if !is {
-		return nil, nil
-	}
+func incompleteError() *DamageError {
+	const reason = "its end was deleted or replaced while the member ran, as the file " + incompleteFile + " says"
+	return &DamageError{File: "the log", Reason: reason}
+}
+
+// check is preflight.CheckLog.
+func (l *Log) check() (lost, unusable error) {
+	w := l.directory.(*watchedDirectory)
 	switch lost, displaced := w.checkFiles(), w.isDisplaced(); {
 	case displaced && lost != nil:
 		return errors.New("the data directory was deleted or replaced"), nil
@@ -54,9 +54,31 @@ func (w *watchedDirectory) needed() map[string]*expectedFile {
 	return files
 }
 
-// checkFiles returns the fault of one file. It prefers the identity, whose name stays while the log goes on.
-func (w *watchedDirectory) checkFiles() (lost error) {
+// checkFiles returns the fault of one file, and keeps incompleteFile up to date.
+func (w *watchedDirectory) checkFiles() error {
+	w.checkMutex.Lock()
+	defer w.checkMutex.Unlock()
+	if !w.closed {
+		_ = w.inspectAll() // the next check tries again, and so does Close
+	}
+	return w.lost
+}
+
+// checkAtClose finds what was lost or put back since the last check.
+func (w *watchedDirectory) checkAtClose() error {
+	w.checkMutex.Lock()
+	defer w.checkMutex.Unlock()
+	if w.closed {
+		return nil
+	}
+	w.closed = true
+	return w.inspectAll()
+}
+
+// inspectAll sets w.lost and incompleteFile. It prefers to name the identity, whose name stays while the log goes on.
+func (w *watchedDirectory) inspectAll() error {
 	files, incomplete := w.needed(), false
+	w.lost = nil
 	for name, f := range files {
 		if found, err := w.inspect(name, f); err == nil { // an error, such as a lack of descriptors, proves nothing
 			f.fault = found
@@ -66,30 +88,20 @@ func (w *watchedDirectory) checkFiles() (lost error) {
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if f := files[name]; f.fault != noFault && f == current[name] {
 			incomplete = incomplete || f.writing.Load() && f.fault != wasOverwritten
-			if lost == nil || name == identityFile {
-				lost = fmt.Errorf("the data file %s was %s", name, f.fault)
+			if w.lost == nil && !w.staysEmpty(f) || name == identityFile {
+				w.lost = fmt.Errorf("the data file %s was %s", name, f.fault)
 			}
 		}
 	}
-	w.markerMutex.Lock()
-	defer w.markerMutex.Unlock()
-	if !w.closed && (incomplete || lost == nil) {
-		_ = w.setIncomplete(incomplete) // the next check tries again, and so does Close
+	if !incomplete && w.lost != nil {
+		return nil
 	}
-	return lost
+	return w.setIncomplete(w.lost != nil)
 }
 
-// checkAtClose finds a loss of the log's end since the last Check.
-func (w *watchedDirectory) checkAtClose() error {
-	w.markerMutex.Lock()
-	defer w.markerMutex.Unlock()
-	w.closed = true
-	for name, f := range w.needed() {
-		if found, _, _ := w.locate(name, f); found != noFault && f.writing.Load() {
-			return w.setIncomplete(true)
-		}
-	}
-	return nil
+// staysEmpty reports whether a file is a segment without records, which can't get any. The log is whole without it.
+func (w *watchedDirectory) staysEmpty(f *expectedFile) bool {
+	return w.closed && f.segment != 0 && f.end.Load() == 0
 }
 
 func (w *watchedDirectory) setIncomplete(incomplete bool) error {

@@ -13,15 +13,13 @@ type expectedFile struct {
 	segment  uint32       // its number; zero: it is no segment
 	size     atomic.Int64 // reserved
 	end      atomic.Int64 // of a segment's records, which never change
-	modified atomic.Int64 // the modification time at which the content was last known, in nanoseconds
+	modified atomic.Int64 // the modification time when the log closed or found it, in nanoseconds
 	writing  atomic.Bool  // the log has it open
 	direct   atomic.Bool  // it is written past the page cache
 
-	// The fields below belong to Check.
-	fault       fault // as last found
-	overwritten bool  // the result of the last pass
-	pass        *pass // nil: none is under way
-	checkedEnd  int64 // end, at the last check
+	// The fields below are guarded by watchedDirectory.checkMutex.
+	fault   fault // as last found
+	checked int64 // the offset of a segment's last sector, when it was last found intact
 }
 
 func newExpectedFile(name string, info fs.FileInfo, end int64) *expectedFile {

@@ -18,130 +18,82 @@ const (
 	wasOverwritten fault = "overwritten or corrupted" // in a way that Open notices
 )
 
-// How many pieces of a modified file one check reads. The segment in use is modified all the time.
-const (
-	piecesInUse  = 8
-	piecesAtRest = 512
-)
-
-// pass reads a file whose modification time has changed, over as many checks as that takes. Only the content tells a
-// write from a touch(1).
-type pass struct {
-	Scrub
-	inUse    bool
-	modified int64
-	length   int64
+// inspect returns the fault of a file, or an error if it can't tell. It reads only the edges of a file, which shows
+// whether all of it was overwritten. Damage in between, or to a file that nobody has touched, is left to the scrub.
+func (w *watchedDirectory) inspect(name string, f *expectedFile) (fault, error) {
+	size := f.size.Load()
+	info, err := w.root.Lstat(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return wasDeleted, nil
+	} else if err != nil {
+		return noFault, err
+	}
+	// A copy is as good as a closed file, and FUSE, SMB and overlayfs may give one another inode number.
+	same, writing := os.SameFile(info, f.inode), f.writing.Load()
+	touched := !same || info.ModTime().UnixNano() != f.modified.Load()
+	switch {
+	case writing && !same, !info.Mode().IsRegular():
+		return wasReplaced, nil
+	case info.Size() < size:
+		return wasTruncated, nil
+	case name == identityFile:
+		return w.inspectIdentity(f, info.Size())
+	case !touched && !writing && f.fault == noFault:
+		return noFault, nil
+	case f.segment != 0:
+		return w.inspectSegment(name, f)
+	}
+	return w.inspectSnapshot(name, f, info.Size())
 }
 
-// inspect returns the fault of a file, or an error if it can't tell.
-func (w *watchedDirectory) inspect(name string, f *expectedFile) (fault, error) {
-	found, info, err := w.locate(name, f)
-	switch {
-	case found != noFault || err != nil:
-		return found, err
-	case name == identityFile:
-		return w.inspectIdentity(f, info)
+// inspectSegment reads the last sector with a record, the one that was last at the previous check, and the first. An
+// old copy that is written over a busy segment leaves a hole before the newest records.
+func (w *watchedDirectory) inspectSegment(name string, f *expectedFile) (fault, error) {
+	end, sector := f.end.Load(), growAligned(nil, 1)[:sectorSize]
+	if end == 0 {
+		return noFault, nil
 	}
-	// An old copy that is written over a busy segment leaves a hole before the newest records.
-	if found, err := w.inspectEnd(name, f, f.checkedEnd); found != noFault || err != nil {
-		return found, err
+	for _, offset := range []int64{end - sectorSize, f.checked, 0} {
+		if err := w.read(name, f, sector, offset); err != nil {
+			return noFault, err
+		}
+		switch h, _, state := readSector(sector, f.segment, uint32(offset/sectorSize)); {
+		case state == sectorCorrupt:
+			return wasOverwritten, nil
+		case h.kind != kindRecord:
+			return wasReplaced, nil
+		}
 	}
-	if f.writing.Load() {
-		f.checkedEnd = f.end.Load()
-	}
-	if err := w.continuePass(name, f, info); err != nil || !f.overwritten {
+	f.checked = end - sectorSize
+	return noFault, nil
+}
+
+// inspectSnapshot checks the head of a snapshot, and the size that it states.
+func (w *watchedDirectory) inspectSnapshot(name string, f *expectedFile, size int64) (fault, error) {
+	piece := make([]byte, min(size, ScrubPiece))
+	if err := w.read(name, f, piece, 0); err != nil || new(Scrub).checkSnapshot(scrubFile{size: size}, piece) == "" {
 		return noFault, err
 	}
 	return wasOverwritten, nil
 }
 
-// locate checks that a name leads to the file, and that the file still has its end. It changes nothing.
-func (w *watchedDirectory) locate(name string, f *expectedFile) (fault, fs.FileInfo, error) {
-	size := f.size.Load()
-	info, err := w.root.Lstat(name)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return wasDeleted, nil, nil
-	case err != nil:
-		return noFault, nil, err
-	case !os.SameFile(info, f.inode):
-		return wasReplaced, nil, nil
-	case info.Size() < size:
-		return wasTruncated, nil, nil
+// inspectIdentity checks the checksums, and compares the file with what the log has written.
+func (w *watchedDirectory) inspectIdentity(f *expectedFile, size int64) (fault, error) {
+	if w.log.changesIdentity.Load() {
+		return f.fault, nil
 	}
-	found, err := w.inspectEnd(name, f, f.end.Load())
-	return found, info, err
-}
-
-// inspectEnd finds out whether the segment in use was set back to a time before its records reached an offset.
-func (w *watchedDirectory) inspectEnd(name string, f *expectedFile, end int64) (fault, error) {
-	if end == 0 || !f.writing.Load() {
-		return noFault, nil
-	}
-	sector := growAligned(nil, 1)[:sectorSize]
-	if err := w.read(name, f, sector, end-sectorSize); err != nil {
-		return noFault, err
-	}
-	if h, _, state := readSector(sector, f.segment, uint32(end/sectorSize-1)); state != sectorCorrupt && h.kind != kindRecord {
-		return wasReplaced, nil
-	}
-	return noFault, nil
-}
-
-// inspectIdentity compares a modified identity with the log's, and checks the checksums of any.
-func (w *watchedDirectory) inspectIdentity(f *expectedFile, info fs.FileInfo) (fault, error) {
-	content := make([]byte, min(info.Size(), identitySize+1))
+	content := make([]byte, min(size, identitySize+1))
 	if err := w.read(identityFile, f, content, 0); err != nil {
 		return noFault, err
 	}
-	_, damage, err := decodeIdentity(content)
-	modified := info.ModTime().UnixNano() != f.modified.Load()
-	if err != nil || damage != nil || modified && !bytes.HasPrefix(encodeIdentity(w.log.Identity()), content) {
+	stored, damage, err := decodeIdentity(content)
+	if err != nil || damage != nil {
 		return wasOverwritten, nil
 	}
+	if !bytes.Equal(encodeIdentity(stored), encodeIdentity(w.log.Identity())) { // the file may have an older format
+		return wasReplaced, nil
+	}
 	return noFault, nil
-}
-
-// planPass begins a pass if the file was modified, or seems to be back. It leaves a segment that was sealed during its
-// pass to the scrub, or a busy member would read again all that it writes.
-func (f *expectedFile) planPass(info fs.FileInfo) {
-	inUse, modified := f.writing.Load(), info.ModTime().UnixNano()
-	if f.pass != nil && f.pass.inUse == inUse {
-		return
-	}
-	f.pass = nil
-	if isBack := f.fault != noFault && f.fault != wasOverwritten; isBack || modified != f.modified.Load() {
-		f.pass = &pass{inUse: inUse, modified: modified, length: info.Size()}
-		if f.segment != 0 {
-			f.pass.length = f.end.Load()
-		}
-	}
-}
-
-// continuePass reads on in a modified segment or snapshot, and sets f.overwritten at the end of the pass.
-func (w *watchedDirectory) continuePass(name string, f *expectedFile, info fs.FileInfo) error {
-	if f.planPass(info); f.pass == nil {
-		return nil
-	}
-	p, reason, buffer := f.pass, "", growAligned(nil, ScrubPiece/sectorSize)
-	for pieces := 0; reason == "" && p.offset < p.length; pieces++ {
-		if pieces == piecesAtRest || pieces == piecesInUse && p.inUse {
-			return nil
-		}
-		piece := buffer[:min(ScrubPiece, p.length-p.offset)]
-		if err := w.read(name, f, piece, p.offset); err != nil {
-			f.pass = nil
-			return err
-		}
-		if f.segment != 0 {
-			reason = p.checkSectors(&segment{number: f.segment, end: p.length}, piece)
-		} else {
-			reason = p.checkSnapshot(scrubFile{size: p.length}, piece)
-		}
-	}
-	f.pass, f.overwritten = nil, reason != ""
-	f.modified.Store(p.modified)
-	return nil
 }
 
 // read fills an aligned buffer. It bypasses the page cache if writes do, since they would have to invalidate the pages.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
@@ -38,7 +39,7 @@ func newWatchedLog(t *testing.T) *watchedLog {
 }
 
 func (w *watchedLog) openAgain() (*Log, Recovered, error) {
-	log, recovered, err := OpenWatched(filepath.Join(w.parent, "link"), Options{Member: 1, SegmentSize: 8 * sectorSize})
+	log, recovered, err := openWatched(filepath.Join(w.parent, "link"), Options{Member: 1, SegmentSize: 8 * sectorSize})
 	if err == nil {
 		w.t.Cleanup(func() { _ = log.Close() })
 	}
@@ -74,21 +75,21 @@ func (w *watchedLog) churn() {
 
 func (w *watchedLog) requireLost(text string) {
 	w.t.Helper()
-	lost, _ := w.Check()
+	lost, _ := w.check()
 	require.ErrorContains(w.t, lost, text)
 }
 
 // requireWhole restarts the log, which must have all its entries, and no warning before or after.
 func (w *watchedLog) requireWhole() {
 	w.t.Helper()
-	require.NoError(w.t, errors.Join(w.Check()))
+	require.NoError(w.t, errors.Join(w.check()))
 	require.NoError(w.t, w.Close())
 	log, recovered, err := w.openAgain()
 	require.NoError(w.t, err)
 	require.Nil(w.t, recovered.Damaged)
 	require.Equal(w.t, w.last, recovered.Stored.Snapshot.Index+raft.Index(len(recovered.Stored.Entries)))
 	w.Log = log
-	require.NoError(w.t, errors.Join(w.Check()))
+	require.NoError(w.t, errors.Join(w.check()))
 }
 
 // forEachFileFault does each kind of harm to each kind of file. A touch makes up for a file system's coarse clock.
@@ -98,7 +99,7 @@ func forEachFileFault(t *testing.T, test func(w *watchedLog, name string)) {
 			"deleted":   "rm $f",
 			"renamed":   "mv $f $f.old",
 			"truncated": ": >$f",
-			"copied":    "cp -p $f copy; mv copy $f",
+			"linked":    "mv $f moved; ln -s ../moved $f",
 			"zeroed":    "dd if=/dev/zero of=$f bs=$(($(wc -c <$f))) count=1 conv=notrunc; touch -t 200101010000 $f",
 			"scribbled": "echo scribble | dd of=$f conv=notrunc; touch -t 200101010000 $f",
 		} {
@@ -125,7 +126,7 @@ func TestWatchLetsNoRestartForgetSilently(t *testing.T) {
 		w.write(1)
 		require.NoError(w.t, w.Close())
 		_, recovered, err := w.openAgain()
-		if _, refused := errors.AsType[*DamageError](err); !refused && recovered.Stored.Damage == nil {
+		if err == nil && recovered.Stored.Damage == nil {
 			require.Len(w.t, recovered.Stored.Entries, int(w.last-1))
 		}
 	})
@@ -136,7 +137,7 @@ func TestWatchMarksAnOldCopyOfTheEndBeforeACrash(t *testing.T) {
 		w := newWatchedLog(t)
 		w.shell("cp data/*2.segment old")
 		w.write(1)
-		require.NoError(t, errors.Join(w.Check()))
+		require.NoError(t, errors.Join(w.check()))
 		w.shell("cp old data/*2.segment")
 		w.write(laterRecords)
 		w.requireLost("2.segment was replaced")
@@ -146,9 +147,11 @@ func TestWatchMarksAnOldCopyOfTheEndBeforeACrash(t *testing.T) {
 		require.ErrorContains(t, err, incompleteFile)
 		salvage, err := OpenSalvage(crashed)
 		require.NoError(t, err)
+		require.ErrorContains(t, salvage.Damage[len(salvage.Damage)-1], incompleteFile)
+		require.NotEmpty(t, salvage.Entries)
 		require.NoError(t, salvage.Close())
 		w.write(8)
-		w.requireLost("2.segment was overwritten") // the hole is still there when the segment is sealed
+		w.requireLost("2.segment was replaced") // the hole is still there when the segment is sealed
 	}
 }
 
@@ -206,7 +209,7 @@ func TestWatchRaisesNoFalseAlarm(t *testing.T) {
 	go func() {
 		var err error
 		for err == nil && len(stop) == 0 {
-			err = errors.Join(w.Check())
+			err = errors.Join(w.check())
 		}
 		alarm <- err
 	}()
@@ -239,7 +242,7 @@ func TestWatchReportsWhatElseWouldFailTheNextOpen(t *testing.T) {
 		t.Run(says, func(t *testing.T) {
 			w := newWatchedLog(t)
 			harm(w)
-			lost, unusable := w.Check()
+			lost, unusable := w.check()
 			require.NoError(t, lost)
 			require.ErrorContains(t, unusable, says)
 		})
@@ -248,4 +251,52 @@ func TestWatchReportsWhatElseWouldFailTheNextOpen(t *testing.T) {
 
 func TestWatchKeepsDirectWrites(t *testing.T) {
 	require.Implements(t, (*directWriter)(nil), newWatchedLog(t).tail.file)
+}
+
+func TestWatchAcceptsAnotherInodeOnlyForAClosedFile(t *testing.T) {
+	w := newWatchedLog(t)
+	w.shell("for f in data/identity data/snapshot-* data/*1.segment; do cp -p $f copy; mv copy $f; done")
+	require.NoError(t, errors.Join(w.check()))
+	w.shell("cp -p data/*2.segment copy; mv copy data/*2.segment")
+	w.requireLost("2.segment was replaced")
+	w.write(8)
+	w.requireLost("2.segment was replaced")
+}
+
+func TestWatchRefusesNoDirectoryThatIsWholeAtClose(t *testing.T) {
+	for away, back := range map[string]string{"mv data/*2.segment .": "mv *.segment data", "rm data/*3.segment": ""} {
+		w := newWatchedLog(t)
+		w.shell(away)
+		w.requireLost("segment was deleted")
+		w.shell(back)
+		require.NoError(t, w.Close())
+		_, recovered, err := w.openAgain()
+		require.NoError(t, err, away)
+		require.Len(t, recovered.Stored.Entries, int(w.last-1))
+	}
+}
+
+// meddling runs a function before the first rename.
+type meddling struct {
+	resolver
+	once func()
+}
+
+func (m meddling) Rename(from, to string) error {
+	m.once()
+	return m.resolver.Rename(from, to)
+}
+
+func TestWatchWritesADeletedUnfinishedFileAgain(t *testing.T) {
+	w := newWatchedLog(t)
+	directory := w.directory.(*watchedDirectory)
+	directory.files = meddling{directory.files, sync.OnceFunc(func() { w.shell("rm data/*.new") })}
+	w.churn()
+	w.requireWhole()
+}
+
+func TestWatchDiscardsNothingInAnIntactDirectory(t *testing.T) {
+	w := newWatchedLog(t)
+	_, err := w.directory.Create("missing/file") // as if the file system reported ENOENT by mistake
+	require.ErrorIs(t, err, os.ErrNotExist)
 }
