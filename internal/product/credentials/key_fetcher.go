@@ -35,6 +35,7 @@ type KeyFetcher struct {
 	OwnsDirectory func() bool
 
 	file    string // keeps the keys for the next process; empty: none does
+	saved   []byte // what Run has last written to the file, or found in it
 	logger  *slog.Logger
 	fetch   func(keyAddress, context.Context) (string, error)
 	changed chan struct{}

@@ -55,13 +55,15 @@ func (f *KeyFetcher) save() (saved bool) {
 		return false
 	}
 	content, err := json.Marshal(f.keySets())
-	if stored, _ := os.ReadFile(f.file); err == nil && !bytes.Equal(stored, content) {
+	if err == nil && !f.isSaved(content) {
 		err = safefile.Write(f.file, 0o600, func(file io.Writer) error {
 			_, err := file.Write(content)
 			return err
 		})
 	}
+	f.saved = content
 	if err != nil {
+		f.saved = nil
 		f.logger.Error("the keys of issuers can't be saved for a restart", "cause", err)
 		_ = os.Remove(f.file) // it would bring withdrawn keys back, and this works on a full disk
 	}
@@ -69,6 +71,16 @@ func (f *KeyFetcher) save() (saved bool) {
 	defer f.mutex.Unlock()
 	f.saveError = err
 	return err == nil
+}
+
+// isSaved reports whether the file has the content. An error such as a lack of descriptors says nothing against the
+// file, and the write that fails for the same reason would remove it.
+func (f *KeyFetcher) isSaved(content []byte) bool {
+	stored, err := os.ReadFile(f.file)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
+		stored = f.saved
+	}
+	return bytes.Equal(stored, content)
 }
 
 func (f *KeyFetcher) keySets() savedKeys {
