@@ -102,7 +102,7 @@ const reusePerIdentity = 100 * time.Microsecond
 func (d *Daemon) describeAccess(ctx context.Context, caller server.Caller) (*lockdv1.OverviewResponse, error) {
 	if caller.Identity == keycheck.Identity {
 		verified, _ := d.gatekeeper.files.Current().Issuers()
-		return keycheck.Answer(verified), nil
+		return &lockdv1.OverviewResponse{Issuers: verified}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()

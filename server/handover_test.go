@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/product/operation"
 	"lockd/lockfsm"
 	"lockd/raft"
 )
@@ -87,4 +88,24 @@ func TestASuccessfulTransferDelaysNoOther(t *testing.T) {
 		c.pass(heartbeat)
 		require.Equal(t, Transferred{Leader: to.id}, c.answers[id])
 	}
+}
+
+func TestAShellHandsOverOnceAndOnlyToALiveMemberThatItNames(t *testing.T) {
+	c := newCluster(t, 5)
+	first, silent, named := c.leader(), c.followers()[0], c.followers()[2]
+	term := first.server.node.Term()
+	silent.cut = true
+	c.pass(3 * electionTimeout)
+	insist := func(to ...raft.ID) {
+		for range 3 * electionTimeout / heartbeat {
+			first.inbox = append(first.inbox, operation.HandOver{To: to})
+			c.pass(heartbeat)
+			require.NotEqual(t, silent.id, first.server.node.Status().Transfer)
+		}
+	}
+	insist(first.id, silent.id, 99)
+	require.Equal(t, term, c.leader().server.node.Term())
+	insist(silent.id, named.id)
+	require.Equal(t, named.id, c.leader().id)
+	require.Equal(t, term+1, named.server.node.Term())
 }

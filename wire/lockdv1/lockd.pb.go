@@ -1233,8 +1233,10 @@ type OverviewResponse struct {
 	// Up to 500 identities that are in use, the most urgent first. Only the caller's own, unless it may see all names.
 	Identities     []*IdentityUsage `protobuf:"bytes,5,rep,name=identities,proto3" json:"identities,omitempty"`
 	MoreIdentities bool             `protobuf:"varint,6,opt,name=more_identities,json=moreIdentities,proto3" json:"more_identities,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The issuers of which a member has a key. Only members tell each other: a client gets none.
+	Issuers       []string `protobuf:"bytes,7,rep,name=issuers,proto3" json:"issuers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OverviewResponse) Reset() {
@@ -1307,6 +1309,13 @@ func (x *OverviewResponse) GetMoreIdentities() bool {
 		return x.MoreIdentities
 	}
 	return false
+}
+
+func (x *OverviewResponse) GetIssuers() []string {
+	if x != nil {
+		return x.Issuers
+	}
+	return nil
 }
 
 type MemberOverview struct {
@@ -6735,7 +6744,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"lock_names\x18\f \x03(\tR\tlockNames\x12\x1b\n" +
 	"\tsee_names\x18\r \x03(\tR\bseeNames\x12!\n" +
 	"\frevoke_names\x18\x0e \x03(\tR\vrevokeNames\"\x11\n" +
-	"\x0fOverviewRequest\"\x96\x02\n" +
+	"\x0fOverviewRequest\"\xb0\x02\n" +
 	"\x10OverviewResponse\x122\n" +
 	"\amembers\x18\x01 \x03(\v2\x18.lockd.v1.MemberOverviewR\amembers\x12\x1a\n" +
 	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x12'\n" +
@@ -6744,7 +6753,8 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\n" +
 	"identities\x18\x05 \x03(\v2\x17.lockd.v1.IdentityUsageR\n" +
 	"identities\x12'\n" +
-	"\x0fmore_identities\x18\x06 \x01(\bR\x0emoreIdentities\"l\n" +
+	"\x0fmore_identities\x18\x06 \x01(\bR\x0emoreIdentities\x12\x18\n" +
+	"\aissuers\x18\a \x03(\tR\aissuers\"l\n" +
 	"\x0eMemberOverview\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x120\n" +

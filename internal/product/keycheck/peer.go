@@ -29,25 +29,14 @@ type Peer struct {
 
 func (p Peer) verifies(issuer string) bool { return p.Old || slices.Contains(p.Issuers, issuer) }
 
-// Answer is the overview for Identity. It lists issuers in the place of identities.
-func Answer(issuers []string) *lockdv1.OverviewResponse {
-	answer := &lockdv1.OverviewResponse{}
-	for _, issuer := range issuers {
-		answer.Identities = append(answer.Identities, &lockdv1.IdentityUsage{Identity: issuer})
-	}
-	return answer
-}
-
-// PeerOf reads a member's status and its Answer. Either is nil if it has not arrived.
+// PeerOf reads a member's status and its overview for Identity. Either is nil if it has not arrived.
 func PeerOf(id raft.ID, status *lockdv1.StatusResponse, answer *lockdv1.OverviewResponse) Peer {
 	if status.GetAccessRules() == "" {
 		return Peer{ID: id, Silent: status == nil}
 	}
 	learns := slices.ContainsFunc(status.Learners, func(m *lockdv1.Member) bool { return raft.ID(m.Id) == id })
 	lacksKeys := slices.ContainsFunc(status.Problems, func(p *lockdv1.Problem) bool { return p.Check == selfcheck.Keys })
-	p := Peer{ID: id, Silent: answer == nil, MayLead: !learns && !lacksKeys, Old: status.Release == ""}
-	for _, row := range answer.GetIdentities() {
-		p.Issuers = append(p.Issuers, row.Identity)
+	return Peer{
+		ID: id, Silent: answer == nil, Issuers: answer.GetIssuers(), MayLead: !learns && !lacksKeys, Old: status.Release == "",
 	}
-	return p
 }

@@ -12,15 +12,16 @@ import (
 
 func TestTheVerdictOnAMemberThatHasStartedWithoutAKey(t *testing.T) {
 	a, b := []string{"a"}, []string{"b"}
+	ofA, ofB := &lockdv1.OverviewResponse{Issuers: a}, &lockdv1.OverviewResponse{Issuers: b}
 	status := &lockdv1.StatusResponse{AccessRules: "digest", Release: "0.5.0"}
 	unready := &lockdv1.StatusResponse{AccessRules: "digest", Release: "0.5.0", Problems: []*lockdv1.Problem{{Check: "keys"}}}
 	var (
-		has, lacks   = PeerOf(2, status, Answer(a)), PeerOf(3, status, Answer(b))
+		has, lacks   = PeerOf(2, status, ofA), PeerOf(3, status, ofB)
 		silent, slow = PeerOf(2, nil, nil), PeerOf(2, status, nil)
 		old          = PeerOf(2, &lockdv1.StatusResponse{AccessRules: "digest"}, nil)
 		withoutRules = PeerOf(2, &lockdv1.StatusResponse{}, nil)
 		learner      = PeerOf(2, &lockdv1.StatusResponse{AccessRules: "digest", Learners: []*lockdv1.Member{{Id: 2}}}, nil)
-		lacksAnother = PeerOf(2, unready, Answer(a))
+		lacksAnother = PeerOf(2, unready, ofA)
 
 		ready, undecided = Verdict{}, Verdict{Missing: a}
 		failed, alone    = Verdict{Missing: a, Failed: true, Successors: []raft.ID{2}}, Verdict{Missing: a, Failed: true}
