@@ -20,20 +20,20 @@ const notOnLinux = ""
 
 // fsyncMutants names the mutant that removes each fsync of package wal, by file and function.
 var fsyncMutants = map[string][]string{
-	"wal/fs_file.go commit":        {"direct-write-buffered", "skipped-sync"},
-	"wal/fs_file.go removeDurably": {"hole-in-the-row"},
-	"wal/fs_file.go replaceFile":   {"snapshot-renamed-unsynced", "rename-unsynced"},
-	"wal/open.go open":             {"found-names-unsynced"},
-	"wal/open.go remove":           {"unformed-removal-unsynced"},
-	"wal/os.go Sync":               {"os-file-unsynced"},
-	"wal/os.go SyncDir":            {"os-directory-unsynced"},
-	"wal/os_darwin.go syncData":    {notOnLinux},
-	"wal/os_direct_linux.go open":  {"os-direct-write-unsynced"},
-	"wal/os_linux.go syncData":     {"os-writeback-for-fsync"},
-	"wal/os_other.go syncData":     {notOnLinux},
-	"wal/recovery.go makeDurable":  {"last-records-rewritten-unsynced", "rewritten-tail-unsynced"},
-	"wal/segment.go allocateNext":  {"segment-name-unsynced"},
-	"wal/segment.go zero":          {"zeros-unsynced"},
+	"wal/fs_file.go commit":         {"direct-write-buffered", "skipped-sync"},
+	"wal/fs_file.go removeDurably":  {"hole-in-the-row"},
+	"wal/fs_file.go writeAndRename": {"snapshot-renamed-unsynced", "rename-unsynced"},
+	"wal/open.go open":              {"found-names-unsynced"},
+	"wal/open.go remove":            {"unformed-removal-unsynced"},
+	"wal/os.go Sync":                {"os-file-unsynced"},
+	"wal/os.go SyncDir":             {"os-directory-unsynced"},
+	"wal/os_darwin.go syncData":     {notOnLinux},
+	"wal/os_direct_linux.go open":   {"os-direct-write-unsynced"},
+	"wal/os_linux.go syncData":      {"os-writeback-for-fsync"},
+	"wal/os_other.go syncData":      {notOnLinux},
+	"wal/recovery.go makeDurable":   {"last-records-rewritten-unsynced", "rewritten-tail-unsynced"},
+	"wal/segment.go allocateNext":   {"segment-name-unsynced"},
+	"wal/segment.go zero":           {"zeros-unsynced"},
 }
 
 // An fsync can vanish without any test noticing, unless a mutant proves that one does.
