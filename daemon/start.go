@@ -13,6 +13,7 @@ import (
 	"lockd/internal/product/boottime"
 	"lockd/internal/product/formation"
 	"lockd/internal/product/preflight"
+	"lockd/internal/product/selfcheck"
 	"lockd/raft"
 	"lockd/server"
 	"lockd/transport"
@@ -137,6 +138,9 @@ func (d *Daemon) serve(node *server.Server) {
 	d.loops.Go(d.dialMembers)
 	d.loops.Go(d.reportMoves)
 	d.watchDirectory()
+	if d.config.PeerDialTLS != nil {
+		go d.checks.Watch(selfcheck.Trust, d.closing, selfcheck.TrustOf(d.peers))
+	}
 
 	if node != nil {
 		d.startLoop(node)

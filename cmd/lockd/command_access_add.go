@@ -95,7 +95,8 @@ func (p teamPlan) write(command *cobra.Command) error {
 		return err
 	}
 	if exists(p.path(p.Name)) {
-		return usageError("%s exists; choose another name, or remove that directory", p.path(p.Name))
+		return usageError("%s exists; choose another name, or remove that directory if its old certificate may have "+
+			"the new rights", p.path(p.Name))
 	}
 	connection := standardConnection(p.endpoints)
 	var inferred bool

@@ -68,9 +68,19 @@ func (s *clusterStatus) assessMembers() {
 		s.Warnings = append(s.Warnings, overview.Listed(s.unchecked)+
 			": no status, so the self-checks there are unknown; name all members in --endpoints to see why")
 	}
+	if s.missesRunningMember() {
+		s.Warnings = append(s.Warnings, "all members run, but an endpoint does not answer this client: "+
+			"check its address, the firewall and that member's TLS settings")
+	}
 	if s.Spare != nil {
 		s.Spare = new(max(0, s.leaderView.spare(s.leaderView.voters(), s.unreliable()...)))
 	}
+}
+
+// missesRunningMember reports whether an endpoint has failed, and no member that is down explains that.
+func (s clusterStatus) missesRunningMember() bool {
+	return len(s.Others) > 0 && slices.ContainsFunc(s.Nodes, func(n nodeRow) bool { return n.Error != "" && !n.refused }) &&
+		!slices.ContainsFunc(s.Others, func(o otherMember) bool { return o.Silent == nil || *o.Silent })
 }
 
 // unreliable returns the members that do not count towards a spare voter, however well the leader hears them.

@@ -68,6 +68,15 @@ func TestAVoterThatTellsNoStatusIsNotSpare(t *testing.T) {
 	require.Contains(t, fmt.Sprint(found.Warnings), "member 3: no status")
 }
 
+func TestAMemberThatOnlyItsPeersReachIsAWarning(t *testing.T) {
+	warnings := func(others string) string {
+		inspections := []inspection{{answer: leaderView(others).Inspected}, {err: errors.New("no TLS")}}
+		return fmt.Sprint(summarize([]string{"a:1", "b:1"}, inspections).Warnings)
+	}
+	require.Contains(t, warnings("2 3"), "does not answer this client")
+	require.NotContains(t, warnings("2s 3"), "does not answer this client")
+}
+
 func TestOneEndpointTellsTheReleaseOfEveryMember(t *testing.T) {
 	sharedCluster(t)
 	shown := lockd(nil, "status", "--await-spare", "30s", "--endpoints", shared.nodes[0].ClientAddress())

@@ -38,11 +38,11 @@ func (s *serveFlags) runCheck(command *cobra.Command) error {
 			say(command, "warning: "+doubt.Error())
 		}
 	}
-	data := "its data in"
+	data := "its data in " + s.data
 	if !exists(filepath.Join(s.data, "identity")) { // a new file system has lost+found
-		data = "the empty data directory"
+		data = "the empty data directory " + s.data + "; if it has run before, see LockdDataGone in the runbook first"
 	}
-	_, err = fmt.Fprintf(command.OutOrStdout(), "ok: member %d would start with %s %s\n", s.id, data, s.data)
+	_, err = fmt.Fprintf(command.OutOrStdout(), "ok: member %d would start with %s\n", s.id, data)
 	return err
 }
 

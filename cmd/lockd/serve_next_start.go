@@ -17,6 +17,7 @@ import (
 	"lockd/internal/product/certificates"
 	"lockd/internal/product/credentials"
 	"lockd/internal/product/safefile"
+	"lockd/raft"
 )
 
 // The runs in a row that must find a fault before it is reported, because a file may be caught while it is written.
@@ -152,8 +153,19 @@ func (n *nextStart) compare(next *serveFlags) error {
 		return fmt.Errorf("data has changed to %s, but the member's data is in %s", next.data, now.data)
 	case given(next.peerFiles) != given(now.peerFiles):
 		return errors.New("TLS between members was turned on or off, so it would reach only members with the same change")
+	case given(now.clientFiles) && !given(next.clientFiles):
+		return errors.New("TLS for clients was turned off, so those that use it would not reach this member")
+	case next.peers == now.peers && now.listensWhereDialled() && !next.listensWhereDialled():
+		return errors.New("peer-listen has another port than this member's entry in peers, which the others dial")
 	}
 	return nil
+}
+
+// listensWhereDialled is false also for a member behind a proxy or a NAT, so only a change of it is suspicious.
+func (s *serveFlags) listensWhereDialled() bool {
+	members, _ := s.members() // the settings are valid
+	_, port, _ := net.SplitHostPort(members[raft.ID(s.id)])
+	return s.peerListen == "" || strings.HasSuffix(s.peerListen, ":"+port)
 }
 
 // checkRules leaves out the file in use, which has a warning of its own. It hides the cause, which may quote the file,

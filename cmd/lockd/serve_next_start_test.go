@@ -57,9 +57,10 @@ func TestAMemberWarnsOfItsNextStartWithoutQuotingSecrets(t *testing.T) {
 		"id has changed":           withSettings("id: 2", "peers: 2=127.0.0.1:1"),
 		"data has changed":         withSettings("data: $CONFIG_DIR/other"),
 		"without --above":          withSettings("above: 7"),
-		"can't be resolved":        withSettings("peer-listen: no..name:7401"), // which no name server is asked for
+		"can't be resolved":        withSettings("listen: no..name:7400", "insecure: true"), // which no name server is asked for
 		"the new access-rules":     withSettings("access-rules: |\n  rules: [{identities: hunter2}]"),
 		"turned on or off":         withSettings("peer-cert:", "peer-key:", "peer-ca:"),
+		"another port":             withSettings("peer-listen: 127.0.0.1:1"),
 		"already in use":           withSettings("listen: " + taken.Addr().String()),
 		"lockd.yaml: no such file": func(m *memberFiles) { require.NoError(t, os.Remove(m.path(configName))) },
 		"access-rules can't be used": func(m *memberFiles) {
@@ -80,6 +81,14 @@ func TestAMemberWarnsOfItsNextStartWithoutQuotingSecrets(t *testing.T) {
 		m.certify(m.authority, 1000*time.Hour)
 		require.NoError(t, next.check(node), text)
 	}
+}
+
+func TestAMemberWarnsIfItsClientsWouldLoseTLS(t *testing.T) {
+	m := newMemberFiles(t)
+	m.set("client-cert: $CONFIG_DIR/cert.pem", "client-key: $CONFIG_DIR/key.pem")
+	next, node := m.start()
+	m.set()
+	require.ErrorContains(t, next.verdict(node), "TLS for clients was turned off")
 }
 
 func TestValidChangesPassBothChecks(t *testing.T) {

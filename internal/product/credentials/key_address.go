@@ -41,6 +41,15 @@ type throttledError struct{ retryAfter time.Duration }
 
 func (throttledError) Error() string { return "it answers 429 Too Many Requests" }
 
+// retryAfter reads both forms of that header. Zero or less leaves the wait to the backoff.
+func retryAfter(header string) time.Duration {
+	if date, err := http.ParseTime(header); err == nil {
+		return time.Until(date)
+	}
+	seconds, _ := strconv.ParseUint(header, 10, 16)
+	return time.Duration(seconds) * time.Second
+}
+
 // fetch returns the text at the address.
 func (a keyAddress) fetch(ctx context.Context, names *hostnames.Dialer) (string, error) {
 	response, err := a.get(ctx, names)
@@ -52,8 +61,7 @@ func (a keyAddress) fetch(ctx context.Context, names *hostnames.Dialer) (string,
 	case code/100 == 3:
 		return "", fmt.Errorf("it redirects to %.200q, and redirects are not followed", response.Header.Get("Location"))
 	case code == http.StatusTooManyRequests:
-		seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16) // zero leaves it to the backoff
-		return "", throttledError{time.Duration(seconds) * time.Second}
+		return "", throttledError{retryAfter(response.Header.Get("Retry-After"))}
 	case code != http.StatusOK:
 		return "", fmt.Errorf("it answers %d %s", code, http.StatusText(code))
 	}

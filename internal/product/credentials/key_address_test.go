@@ -52,6 +52,7 @@ func TestOnlyTheAddressInTheRulesIsFetchedWithItsCAAndItsBearer(t *testing.T) {
 	}
 	_, err := keyAddress{url: server.URL + "/busy", caFile: good.caFile}.fetch(t.Context(), names)
 	require.Equal(t, throttledError{30 * time.Second}, err)
+	require.InDelta(t, 60, retryAfter(time.Now().Add(time.Hour).UTC().Format(http.TimeFormat)).Minutes(), 1)
 }
 
 func TestAProxyWithAPasswordIsReachedOnlyAtAFreshAddressHoweverSlowTheLookup(t *testing.T) {

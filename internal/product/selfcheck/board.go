@@ -16,11 +16,12 @@ const (
 	Keys          = "keys"          // it can verify the JWTs that other members can
 	Storage       = "storage"       // the next start can use the data directory
 	Configuration = "configuration" // the next start accepts the settings, and the files that they name
+	Trust         = "trust"         // it and the other members accept each other's present certificates
 	Certificates  = "certificates"  // its certificates are valid, and not about to expire
 )
 
 // All has the checks, the most urgent first.
-var All = [...]string{Data, Keys, Storage, Configuration, Certificates}
+var All = [...]string{Data, Keys, Storage, Configuration, Trust, Certificates}
 
 const (
 	// Interval is the pause between two runs of a check.
@@ -33,6 +34,9 @@ const (
 
 // BoardOf returns the board of a *daemon.Daemon. Package daemon sets it, so that the board stays out of its API.
 var BoardOf func(daemon any) *Board
+
+// TrustOf returns the check Trust of a *transport.Peers that has DialTLS. Package transport sets it.
+var TrustOf func(peers any) func() error
 
 // Board has the latest result of each check. It is safe for concurrent use, and never waits for a check.
 type Board struct {

@@ -1,0 +1,83 @@
+package transport
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+
+	"lockd/internal/product/overview"
+	"lockd/internal/product/selfcheck"
+	"lockd/raft"
+)
+
+func init() {
+	selfcheck.TrustOf = func(peers any) func() error {
+		p := peers.(*Peers)
+		return (&trustCheck{peers: p, config: p.config.DialTLS()}).run
+	}
+}
+
+// trustCheck tries new certificates and CAs on the other members. The links can't tell whether these work, because a
+// connection outlasts the files with which it was made.
+type trustCheck struct {
+	peers  *Peers
+	config *tls.Config
+	// pending has the members with which config has had no successful handshake, and whether one was refused. That is
+	// remembered, because the next refusal may arrive as a reset of the connection.
+	pending map[raft.ID]bool
+}
+
+// run connects to nobody while the files stay the same. A link that is down has a warning of its own.
+func (c *trustCheck) run() error {
+	links := c.peers.Statistics()
+	if config := c.peers.config.DialTLS(); config != c.config {
+		c.config, c.pending = config, map[raft.ID]bool{}
+		for _, link := range links {
+			c.pending[link.Member] = false
+		}
+	}
+	var refusing []raft.ID
+	for _, link := range links {
+		if link.Connected && c.isRefused(link.Member) {
+			refusing = append(refusing, link.Member)
+		}
+	}
+	if len(refusing) == 0 {
+		return nil
+	}
+	slices.Sort(refusing)
+	return fmt.Errorf("with its new certificate or CAs, it could not connect to %s again: before a restart, "+
+		"give every member a valid certificate, and the CAs of all others", overview.Listed(refusing))
+}
+
+func (c *trustCheck) isRefused(member raft.ID) bool {
+	if _, isPending := c.pending[member]; !isPending {
+		return false
+	}
+	if err := c.try(member); err == nil {
+		delete(c.pending, member)
+	} else if isDistrust(err) {
+		c.pending[member] = true
+	}
+	return c.pending[member]
+}
+
+func (c *trustCheck) try(member raft.ID) error {
+	ctx, cancel := context.WithTimeout(context.Background(), overviewTimeout)
+	defer cancel()
+	connection, err := c.peers.dialRelay(ctx, member)
+	if err != nil {
+		return err
+	}
+	return connection.Close()
+}
+
+// isDistrust reports whether either end has refused a certificate. crypto/tls has no type for a peer's alert.
+func isDistrust(err error) bool {
+	_, refuses := errors.AsType[*tls.CertificateVerificationError](err)
+	op, is := errors.AsType[*net.OpError](err)
+	return refuses || is && op.Op == "remote error"
+}
