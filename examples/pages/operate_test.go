@@ -21,7 +21,6 @@ import (
 
 type operatorPage struct {
 	name string // below docs
-	bare bool   // the page begins with empty machines and without LOCKD_CONFIG, and runs lockd setup itself
 	// replace has pairs of a text in the page's commands and what is typed instead, such as an identifier that the
 	// reader copies from earlier output, and "$(incarnation 4)".
 	replace []string
@@ -63,15 +62,16 @@ func TestOperate(t *testing.T) {
 	for _, page := range operatorPages {
 		t.Run(filepath.Base(page.name), func(t *testing.T) {
 			steps := stepsOf(untypedBlock.ReplaceAllString(readPage(t, "docs/"+page.name), ""))
-			if !page.bare {
-				steps = append([]step{{command: "deploy || exit; export LOCKD_CONFIG=$PWD/lockd-cluster/admin/lockd.yaml"}}, steps...)
-			}
+			steps = append([]step{{command: "deploy || exit; export LOCKD_CONFIG=$PWD/lockd-cluster/admin/lockd.yaml"}}, steps...)
 			m := newMachines(t)
 			if page.release != "" {
 				m.install(t, page.release)
 			}
 			for i, s := range steps {
 				steps[i].command = m.localize(strings.NewReplacer(page.replace...).Replace(s.command))
+				if strings.TrimSpace(s.prints) == "…" { // which an error would match too
+					steps[i].command += " || exit"
+				}
 			}
 			compare(t, steps, m.asInManual(typeIn(t, steps, m.root+"/operator", m.environment())))
 		})
@@ -169,6 +169,9 @@ func TestAllOutputForOperatorsIsChecked(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, pages)
 	for _, name := range pages {
+		if name == "operate/kubernetes.md" {
+			continue // package kubetest checks its output
+		}
 		listed := slices.ContainsFunc(operatorPages, func(page operatorPage) bool { return page.name == name })
 		if !listed && strings.Contains(readPage(t, "docs/"+name), "```console") {
 			t.Errorf("no test runs the console blocks of %s: add it to operatorPages", name)

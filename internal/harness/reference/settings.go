@@ -25,12 +25,8 @@ func Settings(root *cobra.Command, sources Sources) string {
 	if sources != nil {
 		header = slices.Insert(header, 1, "environment variable", "configuration key")
 	}
-	commands, uses := Commands(root), map[string]int{}
-	for _, command := range commands {
-		for _, flag := range visible(command.LocalFlags()) {
-			uses[fmt.Sprint(row(command, flag, sources))]++
-		}
-	}
+	commands := Commands(root)
+	commonRow := commonRows(commands, sources)
 	var sections []string
 	var common [][]string
 	for _, command := range commands {
@@ -38,7 +34,7 @@ func Settings(root *cobra.Command, sources Sources) string {
 		var shared []string
 		for _, flag := range visible(command.LocalFlags()) {
 			r := row(command, flag, sources)
-			if uses[fmt.Sprint(r)] < commonFrom {
+			if !slices.Equal(r, commonRow[flag.Name]) {
 				own = append(own, r)
 				continue
 			}
@@ -53,6 +49,22 @@ func Settings(root *cobra.Command, sources Sources) string {
 		sections = slices.Insert(sections, 1, "### Common flags of "+root.Name()+"\n\n"+Table(header, common))
 	}
 	return strings.Join(sections, "\n")
+}
+
+// commonRows returns the rows of the common flags by their names. Commands refer to them by name alone, so of several
+// meanings only the most frequent one is common.
+func commonRows(commands []*cobra.Command, sources Sources) map[string][]string {
+	rows, uses := map[string][]string{}, map[string]int{}
+	for _, command := range commands {
+		for _, flag := range visible(command.LocalFlags()) {
+			r := row(command, flag, sources)
+			uses[fmt.Sprint(r)]++
+			if n := uses[fmt.Sprint(r)]; n >= commonFrom && n > uses[fmt.Sprint(rows[flag.Name])] {
+				rows[flag.Name] = r
+			}
+		}
+	}
+	return rows
 }
 
 // Commands returns command and all the commands below it that the help lists.

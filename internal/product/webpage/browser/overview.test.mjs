@@ -100,6 +100,16 @@ test("each member shows its own release", async (t) => {
   assert.deepEqual(await releases(), ["lockd 0.4.0 or earlier"], "an old member can't tell what the others run");
 });
 
+test("a self-check that is not decided yet is no failure", async (t) => {
+  const json = await cluster.call("/v2/overview");
+  json.members[1].status.problems = [{ check: "keys", detail: "" }];
+  json.members[2].status.problems = [{ check: "storage", detail: "read-only" }];
+  const prepare = (page) => page.route("**/v2/overview", (route) => route.fulfill({ json }));
+  const page = await openPage(t, browser, cluster.members[0], { prepare });
+  await see(page, "#members .why", "storage");
+  assert.deepEqual(await page.locator("#members .why").allTextContents(), ["fails its self-check: storage"]);
+});
+
 /** Counts the elements that are in view with their whole height. */
 function countVisible(page, selector) {
   return page.locator(selector).evaluateAll(async (elements) => {

@@ -22,7 +22,7 @@ import * as secret from "./secret.js";
  *   sync: string | null, inDoubt: boolean, removed: string, missingFirst: string, rolledBack: boolean,
  *   links: { member: string, roundTrip: string | null, sync: string | null }[],
  *   unreached: { member: string, cause: string }[], accessRules: string,
- *   release?: string, problems?: { check: string }[],
+ *   release?: string, problems?: { check: string, detail: string }[],
  *   counts: { locks: number, waiters: number, sessions: number, grants: string } }} Status
  * @typedef {{ identity: string, hasRules: boolean, enforced: boolean, see: string[], revoke: string[],
  *   seeNames?: string[], revokeNames?: string[], truncated: boolean, manage: boolean }} Caller

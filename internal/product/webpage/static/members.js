@@ -18,7 +18,8 @@ function ownProblems(status) {
     status.inDoubt && "in doubt: it has lost its last record",
     status.missingFirst !== "0" && "its log is damaged",
     status.rolledBack && "runs on an old copy of its data",
-    ...(status.problems ?? []).map(({ check }) => `fails its self-check: ${check}`),
+    // A check without a detail is not decided yet, as while a member fetches its first keys.
+    ...(status.problems ?? []).map(({ check, detail }) => !!detail && `fails its self-check: ${check}`),
   ];
 }
 
