@@ -175,7 +175,7 @@ type Inspected struct {
 
 // Problem is a reason why a member might not start again, or can't serve every client.
 type Problem struct {
-	Check  string // "data", "keys", "storage", "configuration" or "certificates"; later releases may add others
+	Check  string // such as "data" or "configuration" (docs/operate/status.md); later releases may add others
 	Detail string // for people: what is wrong, and what to do; empty: the check is not decided yet
 }
 

@@ -5870,7 +5870,7 @@ func (x *StatusResponse) GetProblems() []*Problem {
 // Problem is a reason why a member might not start again, or can't serve every client.
 type Problem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// "data", "keys", "storage", "configuration" or "certificates". Later releases may add others.
+	// "data", "keys", "storage", "configuration", "trust" or "certificates". Later releases may add others.
 	Check string `protobuf:"bytes,1,opt,name=check,proto3" json:"check,omitempty"`
 	// For people: what is wrong, and what to do.
 	Detail        string `protobuf:"bytes,2,opt,name=detail,proto3" json:"detail,omitempty"`
