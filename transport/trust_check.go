@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"reflect"
 	"slices"
 
 	"lockd/internal/product/overview"
@@ -33,7 +34,7 @@ type trustCheck struct {
 // run connects to nobody while the files stay the same. A link that is down has a warning of its own.
 func (c *trustCheck) run() error {
 	links := c.peers.Statistics()
-	if config := c.peers.config.DialTLS(); config != c.config {
+	if config := c.peers.config.DialTLS(); !hasSameCertificates(config, c.config) {
 		c.config, c.pending = config, map[raft.ID]bool{}
 		for _, link := range links {
 			c.pending[link.Member] = false
@@ -51,6 +52,10 @@ func (c *trustCheck) run() error {
 	slices.Sort(refusing)
 	return fmt.Errorf("with its new certificate or CAs, it could not connect to %s again: before a restart, "+
 		"give every member a valid certificate, and the CAs of all others", overview.Listed(refusing))
+}
+
+func hasSameCertificates(a, b *tls.Config) bool {
+	return a == b || a != nil && b != nil && a.RootCAs.Equal(b.RootCAs) && reflect.DeepEqual(a.Certificates, b.Certificates)
 }
 
 func (c *trustCheck) isRefused(member raft.ID) bool {

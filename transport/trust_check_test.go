@@ -31,4 +31,8 @@ func TestAHalfFinishedChangeOfCAsIsFoundWhileTheLinksStillWork(t *testing.T) {
 	require.True(t, first.connected(2))
 	configs[2].Store(old.Config(t, "member", next))
 	require.NoError(t, check(), "the other trusts it now")
+
+	configs[2].Store(next.Config(t, "member", next))
+	configs[1].Store(configs[1].Load().Clone())
+	require.NoError(t, check(), "the same files cause no handshake: the member whose files have changed warns")
 }
