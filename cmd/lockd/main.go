@@ -34,7 +34,8 @@ func run(arguments, environment []string, out, errors io.Writer) int {
 	root.SetArgs(arguments)
 	root.SetOut(out)
 	root.SetErr(errors)
-	err := root.ExecuteContext(context.WithValue(context.Background(), invocationKey{}, invocation{arguments, environment}))
+	root.SetContext(context.WithValue(context.Background(), invocationKey{}, invocation{arguments, environment}))
+	err := root.Execute()
 	code := exitCode(err)
 	if _, quiet := err.(quietExit); err != nil && !quiet {
 		command, _, _ := root.Find(arguments) // the root, if the arguments name no command

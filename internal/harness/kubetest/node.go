@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -29,6 +30,8 @@ type Node struct {
 	addresses sync.Map // from a pod's DNS name to its address
 	images    sync.Map // from an image's name to its binary
 	broken    sync.Map // the names of the pods whose containers crash
+
+	lagging atomic.Bool // running pods do not see changes of their ConfigMaps
 }
 
 // StartNode starts a node that runs until the test ends. If that fails, the node prints the ends of the pods' logs.

@@ -40,6 +40,9 @@ func TestSelfChecksStopRolloutsAndNotTheirCure(t *testing.T) {
 }
 
 func (r *release) rollOutAWrongAddress() {
+	// A member that reloads the new address before its restart saves its earlier keys, and rightly comes back ready.
+	r.node.lagging.Store(true)
+	defer r.node.lagging.Store(false)
 	before, _ := r.pods()
 	require.NoError(r, r.helm("upgrade", "--set="+fetchedKeys+"-mistyped"+clusterCA+bearerFile, "--wait=false"))
 	r.awaitUnready("started without any key", 3)

@@ -93,7 +93,7 @@ func (n *Node) configMap(ctx context.Context, name string) (configMap configMapO
 func (p *pod) followConfigMaps() {
 	for pause(p.deleted, refreshInterval) {
 		for _, v := range p.Spec.Volumes {
-			if v.ConfigMap != nil {
+			if v.ConfigMap != nil && !p.node.lagging.Load() {
 				_ = p.node.writeConfigMap(p.deleted, v.ConfigMap.Name, p.volumes[v.Name])
 			}
 		}
