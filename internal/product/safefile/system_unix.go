@@ -6,8 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"syscall"
-
-	"golang.org/x/sys/unix"
 )
 
 // copyOwner does nothing unless root calls it: nobody else may change an owner.
@@ -28,7 +26,8 @@ func syncDirectory(path string) error {
 
 // Writable returns why this process may not read and write a file or a directory. It writes nothing.
 func Writable(path string) error {
-	if err := unix.Access(path, unix.R_OK|unix.W_OK); err != nil {
+	const readAndWrite = 4 | 2 // R_OK and W_OK, without x/sys, which users of the guards would have to require
+	if err := syscall.Access(path, readAndWrite); err != nil {
 		return &fs.PathError{Op: "write to", Path: path, Err: err}
 	}
 	return nil
