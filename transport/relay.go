@@ -253,6 +253,7 @@ func (p *Peers) dialRelay(ctx context.Context, member raft.ID) (net.Conn, error)
 	if err != nil {
 		return nil, err
 	}
+	defer context.AfterFunc(ctx, func() { _ = connection.Close() })() // ends the handshake
 	own := p.config.Hello(member)
 	own.Relay = true
 	if _, err := l.handshake(connection, own); err != nil {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"reflect"
 	"slices"
+	"time"
 
 	"lockd/internal/product/overview"
 	"lockd/internal/product/selfcheck"
@@ -20,6 +21,9 @@ func init() {
 		return (&trustCheck{peers: p, config: p.config.DialTLS()}).run
 	}
 }
+
+// trustTimeout bounds one run. The next one goes on with the members that are left.
+const trustTimeout = 5 * time.Second
 
 // trustCheck tries new certificates and CAs on the other members. The links can't tell whether these work, because a
 // connection outlasts the files with which it was made.
@@ -40,9 +44,11 @@ func (c *trustCheck) run() error {
 			c.pending[link.Member] = false
 		}
 	}
+	ctx, cancel := context.WithTimeout(c.peers.dialling, trustTimeout)
+	defer cancel()
 	var refusing []raft.ID
 	for _, link := range links {
-		if link.Connected && c.isRefused(link.Member) {
+		if link.Connected && c.isRefused(ctx, link.Member) {
 			refusing = append(refusing, link.Member)
 		}
 	}
@@ -58,11 +64,11 @@ func hasSameCertificates(a, b *tls.Config) bool {
 	return a == b || a != nil && b != nil && a.RootCAs.Equal(b.RootCAs) && reflect.DeepEqual(a.Certificates, b.Certificates)
 }
 
-func (c *trustCheck) isRefused(member raft.ID) bool {
+func (c *trustCheck) isRefused(ctx context.Context, member raft.ID) bool {
 	if _, isPending := c.pending[member]; !isPending {
 		return false
 	}
-	if err := c.try(member); err == nil {
+	if err := c.try(ctx, member); err == nil {
 		delete(c.pending, member)
 	} else if isDistrust(err) {
 		c.pending[member] = true
@@ -70,9 +76,7 @@ func (c *trustCheck) isRefused(member raft.ID) bool {
 	return c.pending[member]
 }
 
-func (c *trustCheck) try(member raft.ID) error {
-	ctx, cancel := context.WithTimeout(context.Background(), overviewTimeout)
-	defer cancel()
+func (c *trustCheck) try(ctx context.Context, member raft.ID) error {
 	connection, err := c.peers.dialRelay(ctx, member)
 	if err != nil {
 		return err

@@ -24,6 +24,10 @@ func openWatched(directory string, options Options) (*Log, Recovered, error) {
 	if err != nil {
 		return nil, Recovered{}, fmt.Errorf("open log: %w", err)
 	}
+	if err := w.copyLinkedIdentity(); err != nil {
+		w.release()
+		return nil, Recovered{}, fmt.Errorf("open log: %w", err)
+	}
 	l, recovered, err := Open(w.osDirectory, options)
 	if err != nil {
 		w.release()
@@ -70,6 +74,26 @@ func holdDirectory(path string) (*watchedDirectory, error) {
 		return nil, fmt.Errorf("%s: %w", path, ErrInUse)
 	}
 	return w, nil
+}
+
+// copyLinkedIdentity replaces a symbolic link by its content, as each change of the identity does. Earlier releases
+// have followed such a link, and an os.Root follows none that leaves it.
+func (w *watchedDirectory) copyLinkedIdentity() error {
+	if info, err := w.root.Lstat(identityFile); err != nil || info.Mode()&fs.ModeSymlink == 0 {
+		return nil
+	}
+	lock, err := w.Lock()
+	if err != nil {
+		return err
+	}
+	content, err := os.ReadFile(w.path(identityFile))
+	if err == nil {
+		err = replaceFile(w.osDirectory, identityFile, int64(len(content)), func(file File) error {
+			_, err := file.WriteAt(content, 0)
+			return err
+		})
+	}
+	return errors.Join(err, lock.Close())
 }
 
 // release closes the handles, through which nothing was written.

@@ -86,9 +86,9 @@ func (w *watchedDirectory) inspectAll() error {
 	}
 	current := w.needed() // the log may have removed or replaced files meanwhile
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if f := files[name]; f.fault != noFault && f == current[name] {
+		if f := files[name]; f.fault != noFault && f == current[name] && !w.staysEmpty(f) {
 			incomplete = incomplete || f.writing.Load() && f.fault != wasOverwritten
-			if w.lost == nil && !w.staysEmpty(f) || name == identityFile {
+			if w.lost == nil || name == identityFile {
 				w.lost = fmt.Errorf("the data file %s was %s", name, f.fault)
 			}
 		}

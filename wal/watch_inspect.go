@@ -68,13 +68,20 @@ func (w *watchedDirectory) inspectSegment(name string, f *expectedFile) (fault, 
 	return noFault, nil
 }
 
-// inspectSnapshot checks the head of a snapshot, and the size that it states.
+// inspectSnapshot checks the head of a snapshot, and the size and the index that it states.
 func (w *watchedDirectory) inspectSnapshot(name string, f *expectedFile, size int64) (fault, error) {
 	piece := make([]byte, min(size, ScrubPiece))
-	if err := w.read(name, f, piece, 0); err != nil || new(Scrub).checkSnapshot(scrubFile{size: size}, piece) == "" {
+	if err := w.read(name, f, piece, 0); err != nil {
 		return noFault, err
 	}
-	return wasOverwritten, nil
+	if new(Scrub).checkSnapshot(scrubFile{size: size}, piece) != "" {
+		return wasOverwritten, nil
+	}
+	head, _, _ := readSnapshotHead(piece)
+	if stated, _, _ := decodeSnapshotHead(head); snapshotName(stated.Index) != name {
+		return wasReplaced, nil
+	}
+	return noFault, nil
 }
 
 // inspectIdentity checks the checksums, and compares the file with what the log has written.

@@ -121,6 +121,23 @@ func TestWatchReportsAFileUntilTheLogHasReplacedIt(t *testing.T) {
 	})
 }
 
+func TestWatchOpensALinkedIdentity(t *testing.T) {
+	w := newWatchedLog(t)
+	require.NoError(t, w.Close())
+	w.shell("mv data/identity .; ln -s ../identity data")
+	var err error
+	w.Log, _, err = w.openAgain()
+	require.NoError(t, err)
+	w.requireWhole()
+}
+
+func TestWatchReportsAnotherSnapshotUnderTheName(t *testing.T) {
+	w := newWatchedLog(t)
+	require.NoError(t, w.SaveSnapshot(raft.Snapshot{Index: w.last, Term: 1, Membership: watchedMembership}))
+	w.shell("cp data/" + snapshotName(1) + " old; mv old data/" + snapshotName(w.last))
+	w.requireLost("was replaced")
+}
+
 func TestWatchLetsNoRestartForgetSilently(t *testing.T) {
 	forEachFileFault(t, func(w *watchedLog, _ string) {
 		w.write(1)

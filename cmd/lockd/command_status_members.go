@@ -79,8 +79,14 @@ func (s *clusterStatus) assessMembers() {
 
 // missesRunningMember reports whether an endpoint has failed, and no member that is down explains that.
 func (s clusterStatus) missesRunningMember() bool {
+	mayBeDown := func(o otherMember) bool {
+		if o.Silent != nil {
+			return *o.Silent
+		}
+		return !slices.ContainsFunc(s.statuses, func(seen server.Inspected) bool { return number(seen.Node.ID) == o.Member })
+	}
 	return len(s.Others) > 0 && slices.ContainsFunc(s.Nodes, func(n nodeRow) bool { return n.Error != "" && !n.refused }) &&
-		!slices.ContainsFunc(s.Others, func(o otherMember) bool { return o.Silent == nil || *o.Silent })
+		!slices.ContainsFunc(s.Others, mayBeDown)
 }
 
 // unreliable returns the members that do not count towards a spare voter, however well the leader hears them.

@@ -75,6 +75,13 @@ func TestAMemberThatOnlyItsPeersReachIsAWarning(t *testing.T) {
 	}
 	require.Contains(t, warnings("2 3"), "does not answer this client")
 	require.NotContains(t, warnings("2s 3"), "does not answer this client")
+
+	leader := leaderView("2").Inspected
+	follower := server.Inspected{Node: raft.Status{ID: 2, Role: raft.Follower, Leader: 1, Membership: leader.Node.Membership}}
+	found := summarize([]string{"a:1", "b:1"}, []inspection{{err: errors.New("no TLS")}, {answer: follower}})
+	require.Empty(t, found.Warnings)
+	found.assess(found.statuses.With(leader)) // which the follower has asked
+	require.Contains(t, fmt.Sprint(found.Warnings), "does not answer this client")
 }
 
 func TestOneEndpointTellsTheReleaseOfEveryMember(t *testing.T) {

@@ -43,8 +43,9 @@ func checkNoClient(chains [][]*x509.Certificate, clients []*x509.Certificate) er
 	for _, certificate := range slices.Concat(chains...) {
 		for _, client := range clients {
 			if certificate.CheckSignatureFrom(client) == nil {
-				return fmt.Errorf("%q is signed by %q in --client-ca, so with --access-rules it is not accepted from a member",
-					certificate.Subject, client.Subject)
+				return &tls.CertificateVerificationError{Err: fmt.Errorf(
+					"%q is signed by %q in --client-ca, so with --access-rules it is not accepted from a member",
+					certificate.Subject, client.Subject)}
 			}
 		}
 	}
