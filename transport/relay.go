@@ -258,7 +258,8 @@ func (p *Peers) dialRelay(ctx context.Context, member raft.ID) (net.Conn, error)
 	own.Relay = true
 	if _, err := l.handshake(connection, own); err != nil {
 		_ = connection.Close() // it is of no use
-		if isStall(err) {      // silence is no refusal, and the next dial may get through
+		// Neither silence nor a cancellation is a refusal, and the next dial may get through.
+		if isStall(err) || ctx.Err() != nil {
 			return nil, err
 		}
 		return nil, fmt.Errorf("%w: %w", errNotRelayed, err)

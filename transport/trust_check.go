@@ -22,7 +22,7 @@ func init() {
 	}
 }
 
-// trustTimeout bounds one run. The next one goes on with the members that are left.
+// trustTimeout bounds one run. Each member gets an equal share, so that one that stalls hides no other.
 const trustTimeout = 5 * time.Second
 
 // trustCheck tries new certificates and CAs on the other members. The links can't tell whether these work, because a
@@ -44,11 +44,9 @@ func (c *trustCheck) run() error {
 			c.pending[link.Member] = false
 		}
 	}
-	ctx, cancel := context.WithTimeout(c.peers.dialling, trustTimeout)
-	defer cancel()
 	var refusing []raft.ID
 	for _, link := range links {
-		if link.Connected && c.isRefused(ctx, link.Member) {
+		if link.Connected && c.isRefused(link.Member, trustTimeout/time.Duration(len(links))) {
 			refusing = append(refusing, link.Member)
 		}
 	}
@@ -64,11 +62,11 @@ func hasSameCertificates(a, b *tls.Config) bool {
 	return a == b || a != nil && b != nil && a.RootCAs.Equal(b.RootCAs) && reflect.DeepEqual(a.Certificates, b.Certificates)
 }
 
-func (c *trustCheck) isRefused(ctx context.Context, member raft.ID) bool {
+func (c *trustCheck) isRefused(member raft.ID, timeout time.Duration) bool {
 	if _, isPending := c.pending[member]; !isPending {
 		return false
 	}
-	if err := c.try(ctx, member); err == nil {
+	if err := c.try(member, timeout); err == nil {
 		delete(c.pending, member)
 	} else if isDistrust(err) {
 		c.pending[member] = true
@@ -76,7 +74,9 @@ func (c *trustCheck) isRefused(ctx context.Context, member raft.ID) bool {
 	return c.pending[member]
 }
 
-func (c *trustCheck) try(ctx context.Context, member raft.ID) error {
+func (c *trustCheck) try(member raft.ID, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(c.peers.dialling, timeout)
+	defer cancel()
 	connection, err := c.peers.dialRelay(ctx, member)
 	if err != nil {
 		return err

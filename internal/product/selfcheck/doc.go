@@ -1,5 +1,5 @@
-// Package selfcheck keeps what a running member knows against its own next start, or against serving every client.
+// Package selfcheck collects the reasons why a running member might not start again, or can't serve every client.
 //
-// Each check has a goroutine of its own, because it may wait for a file system, and writes its result to the member's
-// [Board]. The status, the metrics and the readiness probe only read the board.
+// The checks run outside the member's loop, because they may wait for a file system or another member. They write their
+// results to the member's [Board], which the status and the metrics read.
 package selfcheck
