@@ -105,6 +105,9 @@ func New(endpoints []string, options ...Option) (*Client, error) {
 	if c.settings.certificates != nil {
 		go c.renewCertificates()
 	}
+	if c.settings.register != nil {
+		c.settings.register(c)
+	}
 	return c, nil
 }
 

@@ -17,6 +17,14 @@ func init() {
 	clienthook.WithObserver = func(observe func(string) clienthook.Observer) any {
 		return Option(func(s *settings) { s.follow = observe })
 	}
+	clienthook.WithRegistration = func(options any, register func(any)) any {
+		return Option(func(s *settings) {
+			for _, option := range options.([]Option) {
+				option(s)
+			}
+			s.register = register
+		})
+	}
 	clienthook.WithCredentialOf = func(c any) any {
 		return Option(func(s *settings) { s.credential = c.(*Client).settings.credential })
 	}

@@ -20,7 +20,8 @@ type aim struct {
 
 	victim, successor *Copy
 	moment            string
-	held              []*request // by the victim
+	held              []*request      // by the victim
+	loss              <-chan struct{} // closed when it loses one of them
 
 	caught, overtaken, over chan struct{}
 }
@@ -57,10 +58,19 @@ func (f fault) aim() *aim {
 	}
 }
 
-// moment lets a fault hit the copy here, and returns when the copy is not paused.
-func (c *Copy) moment(description string) {
-	if pause := c.offer(description); pause != nil {
+// moment lets a fault hit the copy here, and returns when the copy is not paused. It reports whether it was.
+func (c *Copy) moment(description string) (paused bool) {
+	pause := c.offer(description)
+	if pause != nil {
 		<-pause.over
+	}
+	return pause != nil
+}
+
+// holdUp is a moment in a call.
+func (c *Copy) holdUp(description string) {
+	if c.moment(description) {
+		c.run.heldUp.Add(1)
 	}
 }
 
@@ -72,7 +82,8 @@ func (c *Copy) offer(moment string) (pause *aim) {
 		if a.counts = a.counts || moment == afterGrant; a.counts {
 			a.moments--
 		}
-		if a.moments < 0 {
+		// Nothing would end the pause of a holder that is not told of its loss, such as one that has used Grab.
+		if a.moments < 0 && !(moment == afterGrant && c.run.shortPauses) {
 			a.catch(c, moment)
 		}
 	}
@@ -96,7 +107,7 @@ func (r *Run) hurry(a *aim) {
 }
 
 func (a *aim) catch(c *Copy, moment string) {
-	a.victim, a.moment, a.held = c, moment, c.run.holdings.heldBy(c)
+	a.victim, a.moment, a.held, a.loss = c, moment, c.run.holdings.heldBy(c), c.loss
 	if a.pauses {
 		c.pausedBy = a
 	}

@@ -21,6 +21,10 @@ type process struct {
 
 func (p *process) clock() time.Duration { return boottime.Now() + time.Duration(p.paused.Load()) }
 
+func (p *process) options() []client.Option {
+	return []client.Option{client.WithDialer(p.network.dial), clienthook.WithClock(p.clock).(client.Option)}
+}
+
 // Client returns a new client, which is closed at the end of the test. It has its own connections and its own clock, so
 // use one for each process that the test stands for. The option client.WithDialer has no effect.
 func (c *Cluster) Client(options ...client.Option) *client.Client {
@@ -31,8 +35,7 @@ func (c *Cluster) Client(options ...client.Option) *client.Client {
 func (c *Cluster) newClient(dial func(context.Context, string) (net.Conn, error), options []client.Option) *client.Client {
 	c.t.Helper()
 	p := &process{network: network{connect: dial}}
-	own := []client.Option{client.WithDialer(p.network.dial), clienthook.WithClock(p.clock).(client.Option)}
-	made, err := client.New(c.endpoints, slices.Concat(options, own)...)
+	made, err := client.New(c.endpoints, slices.Concat(options, p.options())...)
 	if err != nil {
 		c.t.Fatalf("clienttest: %v", err)
 	}

@@ -37,7 +37,7 @@ func TestNoUpdateIsLost(t *testing.T) {
 		if counter != added {
 			t.Errorf("the counter is %d after %d updates", counter, added)
 		}
-	})
+	}, clienttest.Crashes())
 }
 
 func TestWorkStopsWhenItsMachineIsCutOff(t *testing.T) {

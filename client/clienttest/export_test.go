@@ -19,8 +19,22 @@ func Search(t *testing.T, body func(*Run), options ...Option) string {
 	return ""
 }
 
-// Faults returns the kinds of faults that a run can have.
-func Faults() []schedule.Fault { return slices.Collect(maps.Keys(effects)) }
+// Faults returns the kinds of faults that a run can have without the option Crashes.
+func Faults() []schedule.Fault {
+	return slices.DeleteFunc(slices.Collect(maps.Keys(effects)), func(f schedule.Fault) bool { return f == schedule.ClientCrash })
+}
+
+// Fold returns the texts of a story whose repetitions are folded.
+func Fold(texts ...string) (folded []string) {
+	var events []event
+	for _, text := range texts {
+		events = append(events, event{text: text})
+	}
+	for _, e := range fold(events) {
+		folded = append(folded, e.text)
+	}
+	return folded
+}
 
 // Inject runs body while a fault hits each member or the first copy for 15 seconds, and returns the failure, if any.
 func Inject(t *testing.T, fault schedule.Fault, body func(*Run)) string {

@@ -26,6 +26,7 @@ var effects = map[schedule.Fault]func(fault){
 	schedule.ClientCut:       fault.cutHolder,
 	schedule.ClientPause:     fault.pauseHolder,
 	schedule.ClientClockJump: fault.expireHolder,
+	schedule.ClientCrash:     fault.crashHolder,
 }
 
 // fault is a strike while it is carried out.
@@ -185,14 +186,31 @@ func (f fault) pauseHolder() {
 func (f fault) expireHolder() {
 	if a := f.aim(); a != nil {
 		f.run.story.highlight("%s is paused beyond its lease %s", a.victim.name(), a.moment)
-		f.run.cluster.processOf(a.victim.Client).paused.Add(cmp.Or(f.Amount, int64(lockfsm.MaxTTL)))
-		clienthook.NoticeExpiry(a.victim.Client)
+		a.victim.process.paused.Add(cmp.Or(f.Amount, int64(lockfsm.MaxTTL)))
+		for _, one := range a.victim.currentClients() {
+			clienthook.NoticeExpiry(one)
+		}
 		f.resume(a)
 	}
 }
 
+// crashHolder leaves the locks to expire, as a killed process does.
+func (f fault) crashHolder() {
+	if a := f.aim(); a != nil {
+		defer f.run.release(a)
+		f.run.story.highlight("%s crashes %s", a.victim.name(), a.moment)
+		a.victim.exit()
+		a.victim.crashed <- time.Duration(f.Lasts)
+	}
+}
+
 func (f fault) resume(a *aim) {
+	var loss <-chan struct{}
+	if f.run.shortPauses {
+		loss = a.loss // a client notices that before the servers grant the lock again
+	}
 	select {
+	case <-loss:
 	case <-a.overtaken:
 	case <-time.After(time.Duration(f.Lasts)):
 	case <-f.ctx.Done():

@@ -31,6 +31,9 @@ func (c *Copy) observe(name string) clienthook.Observer {
 	r, q := c.run, &request{by: c, name: name}
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
+	if c.hasExited() {
+		return nil
+	}
 	h := &r.holdings
 	if slices.ContainsFunc(h.requests, func(other *request) bool { return other.name == name && !other.lost }) {
 		h.contended++
@@ -64,6 +67,8 @@ func (r *Run) noteStep(q *request, step clienthook.Step, token uint64, reason er
 	case !q.lost:
 		q.lost = true
 		h.losses++
+		close(q.by.loss)
+		q.by.loss = make(chan struct{})
 		r.story.highlight("%s loses %q with token %d: %v", q.by.name(), q.name, token, reason)
 	}
 }
@@ -80,7 +85,7 @@ func (h *holdings) describe(c *Copy) string {
 	var parts []string
 	for _, q := range h.requests {
 		switch {
-		case q.by != c:
+		case q.by.machine != c.machine:
 		case q.lost:
 			parts = append(parts, fmt.Sprintf("has lost %q with token %d and not unlocked it", q.name, q.token))
 		case q.token != 0:

@@ -15,9 +15,12 @@ import (
 // profile marks the schedules of this package.
 const profile = "clienttest"
 
+// faultOptions are the options that choose the kinds of faults.
+type faultOptions struct{ crashes, shortPauses bool }
+
 // drawFaults gives each run a mix of its own. Every run has holders that lose their leases, and only some have long
 // outages, during which a program does little.
-func drawFaults(plan schedule.Schedule) (faults []schedule.Strike) {
+func (o faultOptions) drawFaults(plan schedule.Schedule) (faults []schedule.Strike) {
 	d := draw.New(plan.Seed, "faults")
 	add := func(kind schedule.Fault, lasts schedule.Duration) *schedule.Strike {
 		at := drawBetween(d, 0, draw.Pick(d, plan.Duration/30, plan.Duration, plan.Duration, plan.Duration)-1) // a program may be short
@@ -25,7 +28,9 @@ func drawFaults(plan schedule.Schedule) (faults []schedule.Strike) {
 		return &faults[len(faults)-1]
 	}
 	for range draw.Pick(d, 2, 6, 12) {
-		add(schedule.ClientClockJump, drawBetween(d, plan.Duration/30, plan.Duration/3))
+		if strike := add(schedule.ClientClockJump, drawBetween(d, plan.Duration/30, plan.Duration/3)); o.shortPauses {
+			strike.Fault, strike.Lasts = schedule.ClientPause, strike.Lasts/10 // these take all of their time
+		}
 	}
 	for range d.Below(3) {
 		add(draw.Pick(d, schedule.ClientPause, schedule.ClientCut), drawBetween(d, plan.Duration/10, plan.Duration*2/3))
@@ -43,6 +48,11 @@ func drawFaults(plan schedule.Schedule) (faults []schedule.Strike) {
 		for server := 1; server <= clusterSize; server++ {
 			strike := add(kind, lasts)
 			strike.Server, strike.At = server, at
+		}
+	}
+	if o.crashes { // last, so that the other faults of a seed stay the same
+		for range 1 + d.Below(3) {
+			add(schedule.ClientCrash, drawBetween(d, plan.Duration/300, plan.Duration/10))
 		}
 	}
 	slices.SortStableFunc(faults, func(a, b schedule.Strike) int { return cmp.Compare(a.At, b.At) })
@@ -66,6 +76,8 @@ func (s *simulation) checkSchedule(plan schedule.Schedule) error {
 		switch {
 		case !slices.Contains(s.faults, strike.Fault):
 			return &schedule.Error{Fault: i + 1, Err: fmt.Errorf("clienttest has no fault %v", strike.Fault)}
+		case strike.Fault == schedule.ClientCrash && !s.crashes, strike.Fault == schedule.ClientClockJump && s.shortPauses:
+			return &schedule.Error{Fault: i + 1, Err: fmt.Errorf("the test's options leave out the fault %v; delete the schedule if it is outdated", strike.Fault)}
 		case len(strike.Cut) > 0 || strike.Amount < 0 || strike.Amount > int64(lockfsm.MaxTTL):
 			return &schedule.Error{Fault: i + 1, Err: errors.New("clienttest takes no cut, and no amount below zero or above a day")}
 		}

@@ -18,7 +18,7 @@ func (c *Copy) Finish() { c.set(&c.finished) }
 func (c *Copy) set(flag *bool) {
 	c.run.mutex.Lock()
 	defer c.run.mutex.Unlock()
-	*flag = true
+	*flag = *flag || !c.hasExited()
 	select {
 	case c.run.changed <- struct{}{}:
 	default:
@@ -46,7 +46,6 @@ func (r *Run) demandProgress() {
 		case <-time.After(r.patience):
 			r.fail("stop", fmt.Sprintf("%s has not returned within %v after its context ended:\n%s", c.name(), r.patience, r.states(c)))
 		}
-		_ = c.Close() // its process exits
 		running = slices.DeleteFunc(running, func(other *Copy) bool { return other == c })
 	}
 }

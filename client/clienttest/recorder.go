@@ -19,6 +19,7 @@ type recorder struct {
 	ctx     context.Context // ends at the first failure, or before the cleanups
 	cancel  context.CancelFunc
 	helpers sync.Map // the names of the functions that have called Helper
+	exited  sync.Map // the labels of the copies that have crashed or exited
 
 	recording sync.Mutex // guards the fields below
 	failure   failure
@@ -43,6 +44,9 @@ func (r *recorder) begin(t testing.TB) {
 
 // fail keeps only the first failure. Later ones follow from it, or from stopping the run.
 func (r *recorder) fail(check, text string) {
+	if r.isDead() {
+		return // a dead process reports nothing
+	}
 	r.recording.Lock()
 	defer r.recording.Unlock()
 	if r.failure.check == "" {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 // Its first failure ends the faults and stops the copies. What it logs becomes part of the story of that failure.
 type Run struct {
 	recorder
+	faultOptions
 
 	plan     schedule.Schedule // without clients and faults until Copies has drawn them
 	patience time.Duration
@@ -29,8 +31,11 @@ type Run struct {
 	hash     draw.Digest
 	changed  chan struct{} // signals that a copy has made progress
 
+	heldUp       atomic.Int64 // calls that a fault has hit
+	expectsCalls atomic.Bool  // the test has made a Connector or a RoundTripper
+
 	mutex    sync.Mutex // guards the fields below, and those of the copies
-	copies   []*Copy
+	copies   []*Copy    // the first on each machine
 	holdings holdings
 	aimed    []*aim // the faults that wait for a holder, or have one
 }
@@ -43,9 +48,12 @@ func (r *Run) Client(options ...client.Option) *client.Client {
 	return r.cluster.Client(append([]client.Option{client.WithOwner("test")}, options...)...)
 }
 
+// Endpoints returns the members' addresses, for a program that makes its own client with Copy.Dialer.
+func (r *Run) Endpoints() []string { return r.cluster.Endpoints() }
+
 // run runs the body once, and returns when its bubble has ended.
 func (s *simulation) run(plan schedule.Schedule) *Run {
-	r := &Run{plan: plan, patience: max(2*s.duration, time.Minute)}
+	r := &Run{plan: plan, faultOptions: s.faultOptions, patience: max(2*s.duration, time.Minute)}
 	failedBefore, end := s.t.Failed(), time.Duration(plan.Duration)
 	leak := bubble.Run(s.t, plan.Seed, r.failureText, func(t *testing.T) { r.execute(t, s.body) })
 	switch {
@@ -62,6 +70,7 @@ func (s *simulation) run(plan schedule.Schedule) *Run {
 }
 
 func (r *Run) execute(t *testing.T, body func(*Run, *lockdtest.Server)) {
+	r.labelGoroutines("the test")
 	r.begin(t)
 	r.resource, r.changed, r.deadline = make(turn, 1), make(chan struct{}, 1), time.NewTimer(r.patience)
 	members := lockdtest.New(r, clusterSize)
@@ -123,7 +132,7 @@ func (r *Run) Copies(count int, program func(ctx context.Context, c *Copy), opti
 		r.Fatalf("clienttest: the schedule needs %d copies, and the test has %d", r.plan.Clients, count)
 	case r.plan.Clients == 0:
 		r.plan.Clients = count
-		r.plan.Faults = drawFaults(r.plan)
+		r.plan.Faults = r.drawFaults(r.plan)
 	}
 	r.deadline.Stop()
 	defer r.deadline.Reset(r.patience)
@@ -132,7 +141,7 @@ func (r *Run) Copies(count int, program func(ctx context.Context, c *Copy), opti
 		r.copies = append(r.copies, r.newCopy(number, options))
 	}
 	for _, c := range r.copies {
-		c.start(program)
+		c.start(program, options)
 	}
 	r.injectFaults(func(f fault) { effects[f.Fault](f) })
 	r.demandProgress()

@@ -1,9 +1,11 @@
 package clienttest
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"os"
+	"os/signal"
 	"slices"
 	"strconv"
 	"sync"
@@ -27,7 +29,18 @@ func Seeds(count int) Option { return func(s *simulation) { s.seeds = uint64(max
 // scale long periods down. After the faults, each copy has twice that time, and at least a minute, to make progress.
 func Duration(ofFaults time.Duration) Option { return func(s *simulation) { s.duration = ofFaults } }
 
+// Crashes lets copies crash while they hold a lock. The copy is cut off from lockd, its locks expire after their TTL,
+// and none of its later calls takes effect. Its context ends so that its goroutines return, and their failures are
+// ignored. After a while the function starts again with a new Copy, so keep what a process would have in memory inside
+// the function. It also starts again if it returns early without Finish, as a program may after it has lost its lock.
+func Crashes() Option { return func(s *simulation) { s.crashes = true } }
+
+// ShortPauses leaves out pauses beyond a lease, for a resource that can't check tokens. A pause then ends, and a
+// request arrives, before the lock passes on. A pass says nothing about longer pauses, which only a guard makes safe.
+func ShortPauses() Option { return func(s *simulation) { s.shortPauses = true } }
+
 type simulation struct {
+	faultOptions
 	t            *testing.T
 	body         func(*Run, *lockdtest.Server) // starts the members, too
 	faults       []schedule.Fault              // that a saved schedule may have
@@ -41,7 +54,8 @@ type simulation struct {
 //
 // The first run that fails ends the test. Simulate removes the faults that the failure does not need, prints what
 // happened, and saves the schedule in testdata/clienttest/ under the test's name. The schedules there run before all
-// seeds, as regression tests. The test also fails if no lock was lost or contended in any run.
+// seeds, as regression tests. The test also fails if no lock was lost or contended in any run. If no fault has hit a
+// call, it logs that, or fails if it uses Crashes, ShortPauses, Copy.Connector or Copy.RoundTripper.
 //
 // Under go test, a seed repeats the faults but not the order of goroutines. Under chaos test it repeats the whole run.
 func Simulate(t *testing.T, body func(t *Run), options ...Option) {
@@ -58,11 +72,20 @@ func Simulate(t *testing.T, body func(t *Run), options ...Option) {
 	}
 }
 
+// startSignalLoop makes package os/signal start its goroutines outside a bubble. If a program's signal.NotifyContext
+// started them inside, virtual time would stand still.
+var startSignalLoop = sync.OnceFunc(func() {
+	_, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	stop()
+})
+
 // simulating has the tests that have called Simulate.
 var simulating sync.Map
 
 func newSimulation(t *testing.T, body func(*Run), options []Option) *simulation {
 	t.Helper()
+	showLabels()
+	startSignalLoop()
 	s := &simulation{t: t, faults: slices.Collect(maps.Keys(effects)), seeds: 20, duration: 30 * time.Second}
 	s.body = func(r *Run, members *lockdtest.Server) {
 		r.cluster = start(r, members)
@@ -99,7 +122,7 @@ func (s *simulation) setting(variable string, otherwise uint64) uint64 {
 // search returns the first run that fails, or nil.
 func (s *simulation) search() *Run {
 	s.t.Helper()
-	exercised := false
+	exercised, heldUp, expectsCalls := false, false, s.crashes || s.shortPauses
 	for i := range s.seeds {
 		r := s.runOrSkip(schedule.Schedule{Seed: s.first + i, Profile: profile, Nodes: clusterSize, Duration: schedule.Duration(s.duration)})
 		s.t.Logf("seed %d: %s", r.Seed(), r.summary())
@@ -110,10 +133,18 @@ func (s *simulation) search() *Run {
 			return r
 		}
 		exercised = exercised || r.holdings.losses+r.holdings.contended > 0
+		heldUp, expectsCalls = heldUp || r.heldUp.Load() > 0, expectsCalls || r.expectsCalls.Load()
 	}
 	if !exercised {
 		s.t.Error("clienttest: no lock was lost or contended in any run, so nothing was tested. Do the copies use " +
 			"their own clients, and take locks within the Duration?")
+	}
+	const noCalls = "clienttest: no call was held up in any run, so a late write would not be found. Does the program " +
+		"reach its resource through Copy.Call, Connector, RoundTripper or Store while it holds a lock?"
+	if !heldUp && expectsCalls {
+		s.t.Error(noCalls)
+	} else if !heldUp {
+		s.t.Log(noCalls)
 	}
 	return nil
 }
@@ -137,7 +168,8 @@ func (s *simulation) checkRepeats(r *Run) {
 
 func (r *Run) summary() string {
 	h := &r.holdings
-	text := fmt.Sprintf("%d faults, %d grants, %d lost, %d contended", len(r.plan.Faults), h.grants, h.losses, h.contended)
+	text := fmt.Sprintf("%d faults, %d grants, %d lost, %d contended, %d calls held up",
+		len(r.plan.Faults), h.grants, h.losses, h.contended, r.heldUp.Load())
 	if bubble.Exact() {
 		text += fmt.Sprintf(", hash %016x", r.hash)
 	}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -24,15 +25,27 @@ const scenario = "CLIENTTEST_SCENARIO"
 
 func TestScenario(t *testing.T) {
 	body := map[string]func(*clienttest.Run){
-		"wrong": func(t *clienttest.Run) { campaign(t, false) },
-		"right": func(t *clienttest.Run) { campaign(t, true) },
-		"idle":  func(t *clienttest.Run) { t.Copies(2, finish) },
-		"skip":  func(t *clienttest.Run) { t.Skip("not today") },
-		"outer": func(r *clienttest.Run) { r.Copies(2, finish); t.Error("by a closure") },
+		"wrong":    func(t *clienttest.Run) { campaign(t, false) },
+		"right":    func(t *clienttest.Run) { campaign(t, true) },
+		"idle":     func(t *clienttest.Run) { t.Copies(2, finish) },
+		"skip":     func(t *clienttest.Run) { t.Skip("not today") },
+		"outer":    func(r *clienttest.Run) { r.Copies(2, finish); t.Error("by a closure") },
+		"no calls": func(t *clienttest.Run) { campaign(t, true) },
+		"panic": func(t *clienttest.Run) {
+			t.Copies(1, func(_ context.Context, c *clienttest.Copy) {
+				if c.Finish(); t.Seed() == 2 {
+					go panic("in its own goroutine")
+				}
+			})
+		},
 	}[os.Getenv(scenario)]
 	if body != nil {
 		*clienttest.ShrinkTime = time.Hour // the machine may be busy
-		clienttest.Simulate(t, body, clienttest.Seeds(3))
+		options := []clienttest.Option{clienttest.Seeds(3)}
+		if os.Getenv(scenario) == "no calls" {
+			options = append(options, clienttest.Crashes())
+		}
+		clienttest.Simulate(t, body, options...)
 	}
 }
 
@@ -64,9 +77,10 @@ func TestAScheduleThatWouldBeIgnoredIsRefused(t *testing.T) {
 	saved := filepath.Join(directory, "testdata", "clienttest", "TestScenario")
 	require.NoError(t, os.MkdirAll(saved, 0o700))
 	for fields, problem := range map[string]string{
-		`"profile": "default", "clients": 3, "faults": []`:                                              `a.json: line 2: .*the profile "clienttest"`,
-		`"profile": "clienttest", "clients": 4, "faults": []`:                                           "needs 4 copies",
-		`"profile": "clienttest", "clients": 3, "faults": [{"fault": "wipe", "number": 1, "at": "1s"}]`: "line 2: .*no fault wipe",
+		`"profile": "default", "clients": 3, "faults": []`:                                                      `a.json: line 2: .*the profile "clienttest"`,
+		`"profile": "clienttest", "clients": 4, "faults": []`:                                                   "needs 4 copies",
+		`"profile": "clienttest", "clients": 3, "faults": [{"fault": "wipe", "number": 1, "at": "1s"}]`:         "line 2: .*no fault wipe",
+		`"profile": "clienttest", "clients": 3, "faults": [{"fault": "client-crash", "number": 1, "at": "1s"}]`: "options leave out the fault client-crash",
 	} {
 		text := "\ufeff" + `{"seed": 1, "nodes": 3, "duration": "5s",` + "\r\n" + fields + "}"
 		require.NoError(t, os.WriteFile(filepath.Join(saved, "a.json"), []byte(text), 0o600))
@@ -115,6 +129,22 @@ func TestASimulationThatCannotJudgeFails(t *testing.T) {
 	require.Contains(t, play(t, t.TempDir(), "outer"), "only if it is reported to the Run")
 	require.Contains(t, play(t, t.TempDir(), "right", "CLIENTTEST_SEEDS=many"), `CLIENTTEST_SEEDS must be a decimal number, not "many"`)
 	require.Contains(t, play(t, t.TempDir(), "right", "CLIENTTEST_SEEDS=0"), "at least 1")
+}
+
+func TestATestWithoutCallsIsWarnedOrFails(t *testing.T) {
+	t.Parallel()
+	require.Regexp(t, "(?s)no call was held up.*--- PASS", play(t, t.TempDir(), "right"))
+	require.Regexp(t, "(?s)no call was held up.*--- FAIL", play(t, t.TempDir(), "no calls"))
+}
+
+func TestAPanicInAGoroutineOfTheProgramNamesItsSeed(t *testing.T) {
+	t.Parallel()
+	require.Regexp(t, `in its own goroutine\s+goroutine .*CLIENTTEST_SEED=2.*c1, start 1`, play(t, t.TempDir(), "panic"))
+}
+
+func TestAStoryFoldsRepetitions(t *testing.T) {
+	require.Equal(t, []string{"a", "a", "b", "c", "(the last 2 lines repeat 2 more times)", "b", "d", "(the last line repeats 3 more times)"},
+		clienttest.Fold(strings.Fields("a a b c b c b c b d d d d")...))
 }
 
 func TestMistakesInATestFailItsRun(t *testing.T) {

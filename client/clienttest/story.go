@@ -80,13 +80,49 @@ func hasHighlight(events []event) bool {
 	return slices.ContainsFunc(events, func(e event) bool { return e.highlight })
 }
 
+// maxFolded is the length of the longest sequence of events whose repetitions are folded.
+const maxFolded = 6
+
+// fold replaces two or more repetitions of the same texts by one event, at the time of the last.
+func fold(events []event) (folded []event) {
+	for len(events) > 0 {
+		length, times := repetition(events)
+		folded = append(folded, events[:length]...)
+		if times > 1 {
+			text := fmt.Sprintf("(the last %d lines repeat %d more times)", length, times-1)
+			text = strings.Replace(text, "1 lines repeat", "line repeats", 1)
+			folded = append(folded, event{at: events[length*times-1].at, text: text})
+		}
+		events = events[length*times:]
+	}
+	return folded
+}
+
+// repetition returns the shortest sequence that occurs at least three times at the beginning, or else the first event.
+func repetition(events []event) (length, times int) {
+	for length := 1; length <= maxFolded; length++ {
+		end := length
+		for end < len(events) && events[end].text == events[end-length].text {
+			end++
+		}
+		if end/length >= 3 {
+			return length, end / length
+		}
+	}
+	return 1, 1
+}
+
 // tell returns the last highlights with the events around them, and the last events.
 func (s *story) tell() string {
 	const gap = "      ...\n"
-	all := tracing() || len(s.events) <= storyLines || !hasHighlight(s.events)
+	events := s.events
+	if !tracing() {
+		events = fold(events)
+	}
+	all := tracing() || len(events) <= storyLines || !hasHighlight(events)
 	var lines []string
-	for i, e := range s.events {
-		if all || i >= len(s.events)-storyContext || hasHighlight(s.events[max(0, i-storyContext):i+storyContext+1]) {
+	for i, e := range events {
+		if all || i >= len(events)-storyContext || hasHighlight(events[max(0, i-storyContext):i+storyContext+1]) {
 			lines = append(lines, fmt.Sprintf("%8.3fs  %s\n", e.at.Seconds(), e.text))
 		} else if len(lines) == 0 || lines[len(lines)-1] != gap {
 			lines = append(lines, gap)

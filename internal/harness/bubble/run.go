@@ -62,7 +62,7 @@ type watchdog struct {
 	stalled atomic.Int64 // real seconds since the last virtual one
 }
 
-var bubbleLabel = regexp.MustCompile(`synctest bubble \d+.`)
+var bubbleLabel = regexp.MustCompile(`synctest bubble \d+`)
 
 func (w *watchdog) tick(ctx context.Context) {
 	head := make([]byte, 100)
@@ -91,7 +91,7 @@ func (w *watchdog) stacks(wanted func(state string) bool) string {
 	dump := make([]byte, 16<<20)
 	all := slices.DeleteFunc(strings.Split(string(dump[:runtime.Stack(dump, true)]), "\n\n"), func(stack string) bool {
 		state, _, _ := strings.Cut(stack, "\n")
-		return !strings.Contains(state, label) || !wanted(state)
+		return bubbleLabel.FindString(state) != label || !wanted(state)
 	})
 	return strings.Join(all[:min(len(all), 3)], "\n\n")
 }

@@ -12,6 +12,9 @@ import (
 var (
 	// WithClock returns a client.Option that makes the client measure its leases with clock.
 	WithClock func(clock func() time.Duration) any
+	// WithRegistration returns a client.Option that applies a []client.Option, and makes client.New pass the new
+	// *client.Client to register.
+	WithRegistration func(options any, register func(client any)) any
 	// WithCredentialOf returns a client.Option that shares the credential file of another *client.Client, even a closed
 	// one. A pipe can't be read a second time.
 	WithCredentialOf func(client any) any

@@ -1,0 +1,66 @@
+package clienttest
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"time"
+)
+
+// RoundTripper returns a transport for the program's http.Client. Each request is a Call of handler, whatever its host.
+// The handler gets the whole body and none of the context's values, and its whole response is returned at once.
+//
+// As on a real network, a request fails as soon as its context ends, and may still arrive afterwards.
+func (c *Copy) RoundTripper(handler http.Handler) http.RoundTripper {
+	c.run.expectsCalls.Store(true)
+	return roundTripper{c, handler}
+}
+
+type roundTripper struct {
+	from    *Copy
+	handler http.Handler
+}
+
+func (t roundTripper) RoundTrip(sent *http.Request) (*http.Response, error) {
+	received, err := t.asReceived(sent)
+	if err != nil {
+		return nil, err
+	}
+	c, what, recorder := t.from, received.Method+" "+received.URL.Path, httptest.NewRecorder()
+	if err := c.refusal(sent.Context(), what); err != nil {
+		time.Sleep(c.latency()) // a loop that ignores this error must not stop virtual time
+		return nil, err
+	}
+	serve := c.run.inTurn(func(context.Context) error {
+		t.handler.ServeHTTP(recorder, received)
+		return nil
+	})
+	if _, err := c.callAndAbandon(sent.Context(), what, serve, func() {}); err != nil {
+		return nil, err
+	}
+	response := recorder.Result()
+	response.Request = sent
+	return response, nil
+}
+
+// asReceived returns a request as a server would see it.
+func (t roundTripper) asReceived(sent *http.Request) (*http.Request, error) {
+	var body []byte
+	if sent.Body != nil {
+		defer sent.Body.Close()
+		var err error
+		if body, err = io.ReadAll(sent.Body); err != nil {
+			return nil, err
+		}
+	}
+	r := sent.Clone(context.Background())
+	r.Method, r.Host, r.RequestURI = cmp.Or(r.Method, http.MethodGet), cmp.Or(r.Host, r.URL.Host), r.URL.RequestURI()
+	r.URL = &url.URL{Path: cmp.Or(r.URL.Path, "/"), RawPath: r.URL.RawPath, RawQuery: r.URL.RawQuery}
+	r.Body, r.ContentLength, r.RemoteAddr = io.NopCloser(bytes.NewReader(body)), int64(len(body)), net.JoinHostPort(t.from.host.IP, "1")
+	return r, nil
+}

@@ -1,0 +1,143 @@
+package main
+
+import (
+	"context"
+	"database/sql"
+	"os"
+	"os/exec"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/client"
+	"lockd/client/clienttest"
+	"lockd/fence"
+	"lockd/fence/sqlfence"
+)
+
+// querier is a *sql.DB, a *sql.Conn or a *sql.Tx.
+type querier interface {
+	QueryRowContext(context.Context, string, ...any) *sql.Row
+	ExecContext(context.Context, string, ...any) (sql.Result, error)
+}
+
+func addOne(ctx context.Context, db querier) error {
+	var seen int
+	if err := db.QueryRowContext(ctx, "SELECT value FROM counter").Scan(&seen); err != nil {
+		return err
+	}
+	_, err := db.ExecContext(ctx, "UPDATE counter SET value = ?, updates = updates + 1", seen+1)
+	return err
+}
+
+func addUnguarded(ctx context.Context, db *sql.DB) error { return addOne(ctx, db) }
+
+func addGuarded(ctx context.Context, db *sql.DB) error {
+	guard := sqlfence.Guard{DB: db, Dialect: sqlfence.SQLite}
+	return guard.Tx(ctx, "counter", fence.Token(client.Token(ctx)), func(tx *sql.Tx) error { return addOne(ctx, tx) })
+}
+
+// addInStatements leaves its transaction open after a crash, as a process would.
+func addInStatements(ctx context.Context, db *sql.DB) error {
+	connection, err := db.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	defer connection.Close()
+	if _, err = connection.ExecContext(ctx, "BEGIN IMMEDIATE"); err == nil {
+		err = addOne(ctx, connection)
+	}
+	_, ended := connection.ExecContext(context.WithoutCancel(ctx), map[bool]string{true: "COMMIT", false: "ROLLBACK"}[err == nil])
+	return ended
+}
+
+func openServer(t *clienttest.Run) *sql.DB {
+	server, err := sql.Open("sqlite", ":memory:")
+	require.NoError(t, err)
+	t.Cleanup(func() { server.Close() })
+	server.SetMaxOpenConns(1)
+	_, err = server.Exec(`CREATE TABLE fence (name VARCHAR(255) PRIMARY KEY, token BIGINT NOT NULL);
+		CREATE TABLE counter (value INTEGER, updates INTEGER); INSERT INTO counter VALUES (0, 0)`)
+	require.NoError(t, err)
+	return server
+}
+
+func simulateCounter(t *testing.T, add func(context.Context, *sql.DB) error, options ...clienttest.Option) {
+	clienttest.Simulate(t, func(t *clienttest.Run) {
+		server := openServer(t)
+		t.Copies(3, func(ctx context.Context, c *clienttest.Copy) {
+			db := sql.OpenDB(c.Connector(server))
+			defer db.Close()
+			for ctx.Err() == nil {
+				if c.Do(ctx, "counter", func(ctx context.Context) error { return add(ctx, db) }) == nil {
+					c.Progress()
+				}
+			}
+		})
+		var value, updates int
+		require.NoError(t, server.QueryRow("SELECT value, updates FROM counter").Scan(&value, &updates))
+		require.Equal(t, updates, value, "updates were lost")
+	}, append(options, clienttest.Crashes())...)
+}
+
+func TestSimulatePassesRightPrograms(t *testing.T) {
+	t.Run("guarded", func(t *testing.T) { simulateCounter(t, addGuarded) })
+	t.Run("in statements", func(t *testing.T) { simulateCounter(t, addInStatements) })
+	t.Run("unguarded with short pauses", func(t *testing.T) { simulateCounter(t, addUnguarded, clienttest.ShortPauses()) })
+}
+
+func TestSimulateFindsALostUpdate(t *testing.T) {
+	if os.Getenv("UNGUARDED") != "" {
+		simulateCounter(t, addUnguarded)
+		return
+	}
+	self, err := os.Executable()
+	require.NoError(t, err)
+	command := exec.Command(self, "-test.run="+t.Name())
+	command.Dir, command.Env = t.TempDir(), append(os.Environ(), "UNGUARDED=1")
+	output, err := command.CombinedOutput()
+	require.Error(t, err)
+	require.Regexp(t, `(?s)is paused beyond its lease .*counter.*updates were lost`, string(output))
+	t.Logf("%s", output)
+}
+
+func TestAConnectorBehavesLikeItsServer(t *testing.T) {
+	clienttest.Simulate(t, func(t *clienttest.Run) {
+		server := openServer(t)
+		t.Copies(1, func(ctx context.Context, c *clienttest.Copy) {
+			db := sql.OpenDB(c.Connector(server))
+			defer db.Close()
+			require.NoError(t, db.Ping())
+			statement, err := db.Prepare("SELECT :word AS word, NULL, x'01', value FROM counter")
+			require.NoError(t, err)
+			rows, err := statement.Query(sql.Named("word", sql.NullString{String: "a", Valid: true}))
+			require.NoError(t, err)
+			columns, err := rows.ColumnTypes()
+			require.NoError(t, err)
+			require.Equal(t, "word INTEGER", columns[0].Name()+" "+columns[3].DatabaseTypeName())
+			row := make([]any, 4)
+			require.True(t, rows.Next())
+			require.NoError(t, rows.Scan(&row[0], &row[1], &row[2], &row[3]))
+			require.Equal(t, []any{"a", nil, []byte{1}, int64(0)}, row)
+			require.False(t, rows.Next())
+			_, err = db.Exec("nonsense")
+			require.ErrorContains(t, err, "syntax error")
+
+			short, cancel := context.WithTimeout(ctx, 2*time.Second)
+			defer cancel()
+			tx, err := db.BeginTx(short, nil)
+			for err == nil {
+				_, err = tx.Exec("UPDATE counter SET value = -1") // without the context, which still ends it
+			}
+			var value int
+			require.NoError(t, db.QueryRow("SELECT value FROM counter").Scan(&value))
+			require.Zero(t, value, "the transaction was rolled back")
+			for ctx.Err() == nil {
+				if c.Do(ctx, "counter", func(ctx context.Context) error { return addGuarded(ctx, db) }) == nil {
+					c.Progress()
+				}
+			}
+		})
+	}, clienttest.Seeds(3))
+}
