@@ -2,13 +2,15 @@ package try
 
 import (
 	"bytes"
+	"encoding/json"
 	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
-	"regexp"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -22,6 +24,16 @@ import (
 )
 
 var binaries = flag.String("binaries", "", "directory with chaos, and the Go drivers of examples/try")
+
+var busy = flag.Bool("busy", false, "also run the manual's table beside processes that saturate all cores")
+
+func saturateCores(t *testing.T) {
+	for range runtime.NumCPU() {
+		var load testbed.Process
+		require.NoError(t, load.Start(exec.Command("sh", "-c", "while :; do :; done")))
+		t.Cleanup(load.Kill)
+	}
+}
 
 func needBinaries(t *testing.T) {
 	if *binaries == "" {
@@ -56,21 +68,31 @@ func fault(t *testing.T, effect func()) string {
 	return "--fault=curl -fsS --noproxy '*' " + control.URL
 }
 
-var answerLine = regexp.MustCompile(`(?m)^(\S+) .*\? +(yes|no|not tested)$`)
+// proxying returns the flags that put a proxy before each address.
+func proxying(addresses ...string) (flags []string) {
+	for _, address := range addresses {
+		flags = append(flags, "--proxy="+address)
+	}
+	return flags
+}
 
 // try runs chaos try, and returns its answers by question, and its output.
 func try(t *testing.T, driver string, flags ...string) (answers map[string]string, output string) {
-	command := testbed.Command(t.Context(), filepath.Join(*binaries, "chaos"), append(append([]string{"try", "--require="}, flags...), "--", driver)...)
+	command := testbed.Command(t.Context(), filepath.Join(*binaries, "chaos"), append(append([]string{"try", "--require=", "--json=-"}, flags...), "--", driver)...)
 	var messages bytes.Buffer
-	command.Dir, command.Stderr = "../../examples/try", &messages
+	command.Dir, command.Stderr, command.Env = "../../examples/try", &messages, append(os.Environ(), "TMPDIR="+t.TempDir())
 	text, err := command.Output()
 	require.NoError(t, err, "%s\n%s", text, &messages)
+	var result struct {
+		Answers []struct{ Name, Answer string }
+	}
+	require.NoError(t, json.Unmarshal(text, &result))
 	answers = map[string]string{}
-	for _, line := range answerLine.FindAllStringSubmatch(string(text), -1) {
-		answers[line[1]] = line[2]
+	for _, a := range result.Answers {
+		answers[a.Name] = a.Answer
 	}
 	require.Len(t, answers, len(tryout.Questions))
-	return answers, string(text)
+	return answers, messages.String()
 }
 
 // with returns the questions that have an answer, in the order of the report.

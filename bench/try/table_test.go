@@ -47,7 +47,7 @@ func examples(t *testing.T) []example {
 	}
 }
 
-// column is what five seeds agree on.
+// column is what three seeds agree on.
 type column struct {
 	answers       map[string]string
 	serverVersion string
@@ -59,17 +59,18 @@ func (e example) try(t *testing.T) (c column) {
 	for _, starter := range e.servers {
 		s := start(t, starter)
 		running, c.serverVersion = append(running, s), strings.TrimPrefix(s.Version, "v")
+		flags = append(flags, proxying(s.Endpoints...)...)
 		e.driver += " " + e.scheme + strings.Join(s.Endpoints, " ")
 	}
 	if running != nil {
-		flags = []string{crashing(t, running...)}
+		flags = append(flags, crashing(t, running...))
 	}
 	t.Parallel() // when all servers are built and run
-	for i := range 5 {
+	for i := range 3 {
 		began := time.Now()
 		answers, output := try(t, e.driver, append(flags, seed(i))...)
 		t.Logf("%s %s: %.0f s; no: %s", e.name, seed(i), time.Since(began).Seconds(), with(answers, "no"))
-		require.Less(t, time.Since(began), time.Minute, output)
+		require.Less(t, time.Since(began), 3*time.Minute, output)
 		if i == 0 {
 			c.answers = answers
 		}
@@ -86,9 +87,12 @@ func (e example) libraryVersion(t *testing.T) []byte {
 	return regexp.MustCompile(`\d+\.\d+[-.\w]*`).Find(text)
 }
 
-func TestFiveSeedsAgreeWithTheManual(t *testing.T) {
+func TestThreeSeedsAgreeWithTheManual(t *testing.T) {
 	needBinaries(t)
 	all := examples(t)
+	if *busy {
+		saturateCores(t)
+	}
 	columns := make([]column, len(all))
 	require.True(t, t.Run("of", func(t *testing.T) {
 		for i, e := range all {

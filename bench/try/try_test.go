@@ -2,9 +2,8 @@ package try
 
 import (
 	"fmt"
-	"os/exec"
 	"path/filepath"
-	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,24 +15,33 @@ import (
 	"lockd/bench/internal/servers"
 	"lockd/bench/service"
 	"lockd/fence"
-	"lockd/internal/harness/testbed"
 )
 
 func TestWrongLocksAreDescribed(t *testing.T) {
 	needBinaries(t)
-	for flaw, want := range map[string]struct{ no, words string }{
-		"none":               {"unguarded", "lockd's too"},
-		"no-expiry":          {"crash", "Give the lock, and each place in its queue, an expiry"},
-		"no-renewal":         {"renewal unguarded", "its lease is not renewed"},
-		"release-by-name":    {"late-unlock unguarded", "has released the lock of the next one"},
-		"restarting-counter": {"unguarded tokens", "one counter that survives restarts"},
-		"local":              {"exclusion unguarded", "the lock is local to a process"},
+	for flaw, want := range map[string]struct {
+		no, words string
+		proxied   bool
+	}{
+		"none":                {"unguarded", "lockd's too", true},
+		"no-expiry":           {"crash", "Give the lock, and each place in its queue, an expiry", false},
+		"no-renewal":          {"renewal unguarded", "its lease is not renewed", false},
+		"release-by-name":     {"late-unlock unguarded", "has released the lock of the next one", false},
+		"restarting-counter":  {"unguarded tokens", "one counter that survives restarts", false},
+		"local":               {"exclusion unguarded", "the lock is local to a process", false},
+		"late-expiry":         {"crash network unguarded", "an expiry", true},
+		"late-token":          {"unguarded tokens", "in the same atomic step as the grant", true},
+		"release-after-check": {"late-unlock unguarded", "of its unlock is held up", true},
 	} {
 		t.Run(flaw, func(t *testing.T) {
 			redis := start(t, servers.Installed(service.Redis))
 			t.Parallel()
 			driver := fmt.Sprintf("/usr/bin/python3 ../../bench/try/testdata/wrong.py %s redis://%s", flaw, redis.Endpoints[0])
-			answers, output := try(t, driver, seed(0), crashing(t, redis))
+			flags := []string{seed(0), crashing(t, redis)}
+			if want.proxied {
+				flags = append(flags, proxying(redis.Endpoints...)...)
+			}
+			answers, output := try(t, driver, flags...)
 			t.Log(output)
 			require.Equal(t, want.no, with(answers, "no"))
 			require.Contains(t, strings.Join(strings.Fields(output), " "), want.words)
@@ -45,11 +53,7 @@ func TestTheClientsOfLockdRaiseNoAlarmInTenMinutesOnBusyCores(t *testing.T) {
 	needBinaries(t)
 	system, err := service.Lockd(t.Context(), t.TempDir())
 	require.NoError(t, err)
-	for range runtime.NumCPU() {
-		var load testbed.Process
-		require.NoError(t, load.Start(exec.Command("sh", "-c", "while :; do :; done")))
-		t.Cleanup(load.Kill)
-	}
+	saturateCores(t)
 	for language, driver := range map[string]string{
 		"go":         filepath.Join(*binaries, "lockd") + " %[1]s",
 		"python":     "LOCKD_URLS=http://%[2]s python3 ../../clients/python/driver.py",
@@ -62,7 +66,7 @@ func TestTheClientsOfLockdRaiseNoAlarmInTenMinutesOnBusyCores(t *testing.T) {
 			t.Parallel()
 			command := fmt.Sprintf(driver, strings.Join(cluster.Endpoints(), " "), strings.Join(cluster.HTTPEndpoints(), ",http://"))
 			crash := fault(t, func() { assert.NoError(t, servers.Crash(t.Context(), cluster)) })
-			answers, output := try(t, command, seed(0), crash, "--duration=10m")
+			answers, output := try(t, command, append(proxying(slices.Concat(cluster.Endpoints(), cluster.HTTPEndpoints())...), seed(0), crash, "--duration=10m")...)
 			t.Log(output)
 			require.Equal(t, "unguarded", with(answers, "no"))
 			require.Empty(t, with(answers, "not tested"))

@@ -77,7 +77,7 @@ func TestManualIsComplete(t *testing.T) {
 	for _, command := range rootCommand().Commands() {
 		require.Contains(t, string(manual), "## chaos "+command.Name())
 	}
-	for _, object := range []any{campaign.Summary{}, campaign.Failure{}, campaign.Shrunk{}, schedule.Schedule{}, schedule.Strike{}, explored{}} {
+	for _, object := range []any{campaign.Summary{}, campaign.Failure{}, campaign.Shrunk{}, schedule.Schedule{}, schedule.Strike{}, explored{}, tried{}, triedAnswer{}} {
 		for i := range reflect.TypeOf(object).NumField() {
 			if name, _, _ := strings.Cut(reflect.TypeOf(object).Field(i).Tag.Get("json"), ","); name != "" && name != "-" {
 				require.Contains(t, string(manual), "`"+name+"`")

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"slices"
 	"strings"
@@ -14,14 +15,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/driver"
 	"lockd/internal/harness/tryout"
 )
 
 // lockTrial is one `chaos try`.
 type lockTrial struct {
 	tryout.Config
-	driver, required []string
-	html             string
+	driver, required, servers []string
+	html, json                string
+	chosen                    bool // --require has named the questions
 }
 
 func tryCommand() *cobra.Command {
@@ -29,35 +32,48 @@ func tryCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use: "try [flags] -- COMMAND...", Short: "Test the lock that you use today, through a small driver",
 		Example: `chaos try -- python3 driver.py
+chaos try --proxy 127.0.0.1:6379 -- python3 driver.py redis://127.0.0.1:6379
 chaos try --fault ./restart-redis.sh --require outage,crash -- ./driver`,
 		Long: `Find out how any lock behaves under faults. COMMAND is a driver: a program of about 30 lines that uses your lock library
-(docs/chaos/try.md). Three copies of it compete for a lock, and are paused and killed. No server is started.
+(docs/chaos/try.md). Copies of it compete for locks, and are paused and killed. With --proxy, their messages are also
+held up and lost. No server is started.
 
 The report answers these questions: ` + strings.Join(questionNames(), ", ") + `.
 The command fails if a required answer is no, and is inconclusive if one was not tested.`,
 		RunE: func(command *cobra.Command, arguments []string) error {
-			t.driver = arguments
-			if !command.Flags().Changed("require") {
-				t.required = []string{"exclusion"}
-				if len(t.Faults) > 0 {
-					t.required = append(t.required, "outage")
-				}
+			t.driver, t.Proxied = arguments, len(t.servers) > 0
+			t.Redactor = tryout.NewRedactor(slices.Concat(t.driver, t.Faults, t.servers, os.Environ())...)
+			if t.chosen = command.Flags().Changed("require"); !t.chosen {
+				t.requireDefaults()
 			}
 			if err := t.check(); err != nil {
 				return err
 			}
-			checkReports(t.html)
-			return cancellable(messagesBeside(command.OutOrStdout(), t.html), t.run)
+			checkReports(t.html, t.json)
+			return cancellable(messagesBeside(command.OutOrStdout(), t.html, t.json), t.run)
 		},
 	}
 	flags := command.Flags()
-	flags.DurationVar(&t.TTL, "ttl", 3*time.Second, "the lease that drivers are to ask for, at least 1s; one round takes about 15 times as long")
+	flags.DurationVar(&t.TTL, "ttl", 3*time.Second, "the lease that drivers are to ask for, at least 1s; a round takes about 20 times as long, and 40 with --proxy")
 	flags.DurationVar(&t.Duration, "duration", 0, "go on after the first round until this time is over")
 	flags.Uint64Var(&t.Seed, "seed", 1, "seed of the faults")
 	flags.StringArrayVar(&t.Faults, "fault", nil, "a shell `command` that breaks the lock's servers, and returns when they work again; may be repeated")
-	flags.StringSliceVar(&t.required, "require", nil, "the comma-separated `questions` whose answer must be yes (default: exclusion, and with --fault also outage)")
+	flags.StringArrayVar(&t.servers, "proxy", nil, "put a proxy before the server at this `host:port`, and give drivers its address instead; may be repeated")
+	flags.IntVar(&t.Clients, "clients", 24, "number of drivers that run at once, 3 to 100; fewer take fewer samples")
+	flags.StringVar(&t.json, "json", "", "write the answers to this `file`, as JSON; - is standard output")
+	flags.StringSliceVar(&t.required, "require", nil, "the comma-separated `questions` whose answer must be yes (default: exclusion; network with --proxy; outage with --fault)")
 	addHTMLFlag(flags, &t.html, "the run")
 	return command
+}
+
+func (t *lockTrial) requireDefaults() {
+	t.required = []string{"exclusion"}
+	if t.Proxied {
+		t.required = append(t.required, "network")
+	}
+	if len(t.Faults) > 0 {
+		t.required = append(t.required, "outage")
+	}
 }
 
 func questionNames() (names []string) {
@@ -78,6 +94,8 @@ func (t *lockTrial) check() error {
 		return fmt.Errorf("--ttl must be from 1s to 1h, not %v", t.TTL)
 	case t.Duration < 0 || t.Duration > 24*time.Hour:
 		return fmt.Errorf("--duration must be from 0 to 24h, not %v", t.Duration)
+	case t.Clients < tryout.MinClients || t.Clients > 100:
+		return fmt.Errorf("--clients must be from %d to 100, not %d", tryout.MinClients, t.Clients)
 	}
 	for i, name := range t.required {
 		if t.required[i] = strings.TrimSpace(name); !slices.Contains(questionNames(), t.required[i]) {
@@ -86,6 +104,24 @@ func (t *lockTrial) check() error {
 	}
 	if len(t.Faults) == 0 && (slices.Contains(t.required, "outage") || slices.Contains(t.required, "recovery")) {
 		return errors.New("--require: outage and recovery need --fault")
+	}
+	if !t.Proxied && slices.Contains(t.required, "network") {
+		return errors.New("--require: network needs --proxy")
+	}
+	return t.checkServers()
+}
+
+// checkServers spares users the errors of their library, which would name the address of a proxy.
+func (t *lockTrial) checkServers() error {
+	for _, server := range t.servers {
+		if !tryout.IsAddress(server) {
+			return fmt.Errorf("--proxy needs a host and a port, such as 127.0.0.1:6379, not %q", t.Redactor.Redact(server))
+		}
+		connection, err := net.DialTimeout("tcp", server, 10*time.Second)
+		if err != nil {
+			return fmt.Errorf("--proxy %s: %w; start the server first", server, err)
+		}
+		_ = connection.Close() // nothing was written
 	}
 	return nil
 }
@@ -96,23 +132,49 @@ func (t *lockTrial) run(ctx context.Context, out io.Writer) error {
 		return harnessError{err}
 	}
 	defer os.RemoveAll(directory)
-	t.System = &tryout.Processes{Driver: t.driver, Directory: directory}
-	t.Progress = func(situation string) { meter.Set("%s", situation) }
+	processes := &tryout.Processes{Driver: t.driver, Servers: t.servers, Directory: directory, Redactor: t.Redactor}
+	t.System, t.Progress = processes, func(situation string) { meter.Set("%s", situation) }
 	result, err := tryout.Run(ctx, t.Config)
-	interrupted := err != nil && (ctx.Err() != nil || errors.Is(err, tryout.ErrStalls))
-	if !interrupted && !slices.ContainsFunc(result.Answers, func(a tryout.Answer) bool { return a.Yes+a.No > 0 }) {
-		return err
+	d := t.describe(result)
+	if slices.ContainsFunc(result.Answers, func(a tryout.Answer) bool { return a.No > 0 && !a.IsInherent() }) {
+		var unkept error
+		if d.Logs, unkept = processes.KeepLogs(); unkept != nil {
+			warn("the drivers' logs were not kept: %v", unkept)
+		}
 	}
-	verdict.begun = true
-	printAnswers(out, result)
-	code := t.conclude(result.Answers, err == nil)
-	written := t.writeAnswers(result)
+	interrupted := err != nil && (ctx.Err() != nil || errors.Is(err, tryout.ErrStalls))
+	if d.Code = t.conclude(result.Answers, err == nil); err != nil {
+		d.Error = err.Error()
+	}
+	if err != nil && !interrupted {
+		d.Code = codeOfError(err)
+	}
+	if verdict.begun = interrupted || result.Played > 0; verdict.begun {
+		printAnswers(out, result.Answers, d)
+		d.Code = worstOr(d.Code, t.writeAnswers(result, d))
+	}
+	written := writeReport(t.json, func(out io.Writer) error { return writeJSON(d, out) })
 	if interrupted {
 		warn("the run is incomplete: %v", err)
 	} else if err != nil {
-		return err
+		return t.explainError(err, result)
 	}
-	return exitWithWorst(code, written)
+	return exitWithWorst(d.Code, written)
+}
+
+// worstOr is campaign.WorstExit, except that a wrong driver stays the cause of the exit.
+func worstOr(code, other int) int {
+	if code == campaign.ExitUsage {
+		return code
+	}
+	return campaign.WorstExit([]int{code, other})
+}
+
+func (t *lockTrial) explainError(err error, result tryout.Result) error {
+	if _, byDriver := errors.AsType[*driver.Error](err); byDriver && result.Played > 0 && t.Clients > tryout.MinClients && !result.Serial {
+		return fmt.Errorf("%w\nThree drivers have worked. If %d are too many for this machine or the server, lower --clients", err, t.Clients)
+	}
+	return err
 }
 
 // conclude returns the exit code for the required answers.
@@ -129,7 +191,7 @@ func (t *lockTrial) conclude(answers []tryout.Answer, complete bool) int {
 				others = append(others, a.Name)
 			}
 			continue
-		case a.No > 0 && a.Liveness:
+		case a.No > 0 && !a.Unsafe:
 			codes = append(codes, campaign.ExitStuck)
 		case a.No > 0:
 			codes = append(codes, campaign.ExitUnsafe)
@@ -137,6 +199,9 @@ func (t *lockTrial) conclude(answers []tryout.Answer, complete bool) int {
 			codes = append(codes, campaign.ExitUnknown)
 		}
 		required = append(required, fmt.Sprintf("%s (%s)", a.Name, a.Word()))
+	}
+	if !t.chosen && others != nil {
+		verdict.success = "limited" // a pass might be taken for a verdict on the whole lock
 	}
 	list := func(names []string) string { return cmp.Or(strings.Join(names, ", "), "none") }
 	verdict.explain("required: %s; other questions answered with no: %s", list(required), list(others))

@@ -6,49 +6,123 @@ import (
 	"slices"
 	"strings"
 
+	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/report"
 	"lockd/internal/harness/tryout"
 )
 
-// printAnswers prints the remarks with their evidence, and then a table of all answers.
-func printAnswers(out io.Writer, result tryout.Result) {
-	for _, a := range result.Answers {
-		if a.Remark == "" {
-			continue
-		}
-		for _, line := range evidenceOf(a) {
-			fmt.Fprintln(out, line.Text)
-		}
-		fmt.Fprintf(out, "  %s\n\n", strings.Join(wrap(a.Remark, 90), "\n  "))
+// tried is the JSON of chaos try.
+type tried struct {
+	Command    string        `json:"command"`
+	Seed       uint64        `json:"seed"`
+	Code       int           `json:"exit_code"`
+	Error      string        `json:"error,omitempty"`
+	Summary    []string      `json:"summary"`
+	Answers    []triedAnswer `json:"answers"`
+	Situations int           `json:"situations"`
+	Notes      []string      `json:"notes,omitempty"`
+	Logs       string        `json:"logs,omitempty"`
+}
+
+type triedAnswer struct {
+	Name     string   `json:"name"`
+	Question string   `json:"question"`
+	Answer   string   `json:"answer"`
+	Required bool     `json:"required"`
+	Yes      int      `json:"yes"`
+	No       int      `json:"no"`
+	Remark   string   `json:"remark,omitempty"`
+	Evidence []string `json:"evidence,omitempty"`
+}
+
+func (t *lockTrial) describe(result tryout.Result) tried {
+	d := tried{
+		Command: t.Redactor.Redact(strings.Join(t.driver, " ")), Seed: t.Seed, Summary: result.Answers.Summary(),
+		Situations: result.Played, Notes: notesOf(result),
 	}
 	for _, a := range result.Answers {
-		fmt.Fprintf(out, "%-12s %-58s %s\n", a.Name, a.Text, a.Word())
+		answer := triedAnswer{a.Name, a.Text, a.Word(), slices.Contains(t.required, a.Name), a.Yes, a.No, a.Remark, nil}
+		for _, line := range a.Evidence {
+			answer.Evidence = append(answer.Evidence, strings.TrimSpace(line.Text))
+		}
+		d.Answers = append(d.Answers, answer)
+	}
+	return d
+}
+
+// notesOf says what has limited a run.
+func notesOf(result tryout.Result) (notes []string) {
+	if result.Serial {
+		notes = append(notes, "Locks of different names exclude each other, so situations ran one at a time, with fewer samples.")
+	}
+	if result.Skipped > 0 {
+		notes = append(notes, fmt.Sprintf("The round had no time for %s; --duration plays more.", counted(result.Skipped, "further situation")))
 	}
 	if result.Discarded > 0 {
-		fmt.Fprintf(out, "chaos itself stood still in %s, which did not count\n", counted(result.Discarded, "situation"))
+		notes = append(notes, fmt.Sprintf("chaos itself stood still in %s, which did not count.", counted(result.Discarded, "situation")))
 	}
+	return notes
+}
+
+// printAnswers prints the remarks with their evidence, a table of all answers, and what they mean.
+func printAnswers(out io.Writer, answers tryout.Answers, d tried) {
+	for _, a := range answers {
+		switch {
+		case a.IsInherent():
+			fmt.Fprintf(out, "%s: no. %s\n\n", a.Name, a.Remark)
+		case a.Remark != "":
+			for _, line := range evidenceOf(a) {
+				fmt.Fprintln(out, line.Text)
+			}
+			fmt.Fprintf(out, "  %s\n\n", strings.Join(wrap(a.Remark, 90), "\n  "))
+		}
+	}
+	for _, a := range answers {
+		fmt.Fprintln(out, strings.TrimSpace(fmt.Sprintf("%-12s %-58s %-4s %s", a.Name, a.Text, a.Word(), samplesOf(a))))
+	}
+	fmt.Fprintln(out)
+	if d.Logs != "" {
+		fmt.Fprintln(out, "The drivers' logs are in", d.Logs)
+	}
+	for _, sentence := range slices.Concat(d.Notes, d.Summary) {
+		fmt.Fprintln(out, strings.Join(wrap(sentence, 110), "\n"))
+	}
+}
+
+// samplesOf says what an answer rests on.
+func samplesOf(a tryout.Answer) string {
+	switch {
+	case a.No > 0:
+		return fmt.Sprintf("(%d of %s)", a.No, counted(a.No+a.Yes, "sample"))
+	case a.Yes > 0:
+		return "(" + counted(a.Yes, "sample") + ")"
+	}
+	return ""
 }
 
 // evidenceOf returns a heading, and the lines that show the first no.
 func evidenceOf(a tryout.Answer) []report.Line {
-	heading := a.Name + ": " + a.Word()
-	if a.No > 0 && a.Yes > 0 {
-		heading += fmt.Sprintf(", in %d of %d cases", a.No, a.No+a.Yes)
-	}
-	return slices.Concat([]report.Line{{Text: heading}}, a.Evidence)
+	return slices.Concat([]report.Line{{Text: a.Name + ": " + a.Word()}}, a.Evidence)
 }
 
 // writeAnswers writes the page of --html, and returns the exit code for that.
-func (t *lockTrial) writeAnswers(result tryout.Result) int {
-	run := report.Run{Name: fmt.Sprint("seed ", t.Seed), Log: result.Log, Story: true}
+func (t *lockTrial) writeAnswers(result tryout.Result, d tried) int {
+	run := report.Run{
+		Name: fmt.Sprint("seed ", t.Seed), Verdict: verdictNames[d.Code], Log: result.Log, Story: true, Paragraphs: slices.Concat(d.Summary, d.Notes),
+	}
+	if d.Code == campaign.ExitPass && verdict.success != "" {
+		run.Verdict = verdict.success
+	}
 	for _, a := range result.Answers {
-		run.Paragraphs = append(run.Paragraphs, fmt.Sprintf("%s %s. %s", a.Text, strings.ToUpper(a.Word()), a.Remark))
+		run.Answers = append(run.Answers, report.Answer{
+			Name: a.Name, Question: a.Text, Word: a.Word(), Samples: samplesOf(a), Remark: a.Remark, Evidence: a.Evidence,
+		})
 		if len(a.Evidence) > 0 {
 			run.Explanation = append(run.Explanation, evidenceOf(a)...)
 		}
 	}
 	return writePage(t.html, func() *report.Page {
-		page := newPage("chaos try -- " + strings.Join(t.driver, " "))
+		page := newPage("chaos try -- " + d.Command)
 		page.Add(run)
 		return page
 	})

@@ -11,13 +11,33 @@ import redis  # type: ignore
 
 flaw, server = sys.argv[1], redis.Redis.from_url(sys.argv[2])
 prefix = uuid.uuid4().hex if flaw == "local" else ""
-lock, unlocked = None, threading.Event()
+name, owner, unlocked = "", "", threading.Event()
+
+TAKE = "return redis.call('SET', KEYS[1], ARGV[1], 'NX', unpack(ARGV, 2)) and redis.call('INCR', KEYS[2])"
+IF_OWNER = "return redis.call('GET', KEYS[1]) == ARGV[1] and redis.call(ARGV[2], KEYS[1], unpack(ARGV, 3))"
 
 
-def renew(lock: redis.lock.Lock, unlocked: threading.Event) -> None:
-    while lock.timeout and flaw != "no-renewal" and not unlocked.wait(lock.timeout / 3):
+def take(ttl: int) -> int:
+    """Returns a token, or 0."""
+    # The locks are durable, but the server's run_id changes when it restarts.
+    counter = server.info()["run_id"] if flaw == "restarting-counter" else "tokens"
+    if flaw == "late-token":
+        return server.incr(counter) if server.set(name, owner, nx=True, px=ttl) else 0
+    expiry = () if flaw in ("no-expiry", "late-expiry") else ("PX", ttl)
+    token = server.eval(TAKE, 2, name, counter, owner, *expiry)
+    if token and flaw == "late-expiry":
+        server.eval(IF_OWNER, 1, name, owner, "PEXPIRE", ttl)
+    return int(token or 0)
+
+
+def renew(name: str, owner: str, ttl: int, unlocked: threading.Event) -> None:
+    while flaw not in ("no-expiry", "no-renewal") and not unlocked.wait(ttl / 3000):
         with contextlib.suppress(redis.RedisError):
-            lock.reacquire()
+            server.eval(IF_OWNER, 1, name, owner, "PEXPIRE", ttl)
+
+
+def owns() -> bool:
+    return bool(server.get(name) == owner.encode())
 
 
 for line in sys.stdin:
@@ -25,22 +45,20 @@ for line in sys.stdin:
     answer: dict[str, object] = {}
     try:
         if request["op"] == "lock":
-            ttl = None if flaw == "no-expiry" else request["ttl_ms"] / 1000
-            lock, unlocked = server.lock(prefix + request["name"], ttl, thread_local=False), threading.Event()
-            lock.acquire()
-            threading.Thread(target=renew, args=(lock, unlocked), daemon=True).start()
-            # The locks are durable, but the server's run_id changes when it restarts.
-            counter = server.info()["run_id"] if flaw == "restarting-counter" else "tokens"
-            answer = {"token": str(server.incr(counter))}
+            name, owner, unlocked = prefix + request["name"], uuid.uuid4().hex, threading.Event()
+            while not (token := take(request["ttl_ms"])):
+                time.sleep(0.1)
+            threading.Thread(target=renew, args=(name, owner, request["ttl_ms"], unlocked), daemon=True).start()
+            answer = {"token": str(token)}
         elif request["op"] in ("held", "use"):
             time.sleep(request.get("busy_ms", 0) / 1000)
-            answer = {"held": lock is not None and lock.owned()}
-        elif lock:
+            answer = {"held": owns()}
+        else:
             unlocked.set()
-            if flaw == "release-by-name":
-                server.delete(lock.name)
+            if flaw == "release-by-name" or flaw == "release-after-check" and owns():
+                server.delete(name)
             else:
-                lock.release()
+                server.eval(IF_OWNER, 1, name, owner, "DEL")
     except redis.RedisError as error:
         answer = {"error": repr(error)}
     print(json.dumps(answer), flush=True)

@@ -37,6 +37,9 @@ func (e *Error) Error() string {
 // Process is a running driver. Signals reach its children too.
 type Process struct {
 	testbed.Process
+	// Redact removes secrets from what the driver has written, before that appears in an error.
+	Redact func(string) string
+
 	name     string
 	dialect  Dialect
 	answered bool
@@ -48,6 +51,7 @@ type Process struct {
 // Start starts a driver, which errors call by name. Its standard error goes to logFile.
 func Start(name string, command *exec.Cmd, dialect Dialect, logFile string) (p *Process, err error) {
 	p = &Process{Process: testbed.Process{Log: logFile, Group: true}, name: name, dialect: dialect, lines: make(chan []byte, 1)}
+	p.Redact = strings.Clone
 	if p.input, err = command.StdinPipe(); err != nil {
 		return nil, err
 	}
@@ -103,9 +107,9 @@ func (p *Process) Receive(ctx context.Context, r Request, timeout time.Duration)
 			}
 			a, mistake := p.dialect.parse(r, line)
 			if mistake != "" {
-				return Answer{}, p.Failure("answered %q with %#.300q, which %s does not allow: %s", r.Op, line, p.dialect, mistake)
+				return Answer{}, p.Failure("answered %q with %#.300q, which %s does not allow: %s", r.Op, p.Redact(string(line)), p.dialect, mistake)
 			}
-			p.answered = true
+			p.answered, a.Error = true, p.Redact(a.Error)
 			return a, nil
 		case <-ctx.Done():
 			return Answer{}, context.Cause(ctx)
@@ -123,7 +127,7 @@ func (p *Process) Receive(ctx context.Context, r Request, timeout time.Duration)
 
 func (p *Process) explainEnd(r Request) error {
 	if p.excess != nil {
-		return p.Failure("wrote more than one line for a request, among them %#.300q", p.excess)
+		return p.Failure("wrote more than one line for a request, among them %#.300q", p.Redact(string(p.excess)))
 	}
 	select {
 	case <-p.Ended():
@@ -139,5 +143,5 @@ func (p *Process) explainEnd(r Request) error {
 
 // Failure returns an *Error.
 func (p *Process) Failure(problem string, arguments ...any) error {
-	return &Error{p.name, fmt.Sprintf(problem, arguments...), strings.TrimSpace(p.LogTail())}
+	return &Error{p.name, fmt.Sprintf(problem, arguments...), strings.TrimSpace(testbed.Tail(p.Log, p.Redact))}
 }

@@ -47,6 +47,7 @@ type Page struct {
 type Run struct {
 	Name, Verdict string
 	Paragraphs    []string
+	Answers       []Answer
 	Explanation   []Line
 	Log           *trace.Log
 	Charts        []Chart
@@ -55,6 +56,16 @@ type Run struct {
 	// Story says that the events are prose, in which any word may follow "lock". The page opens with all of a story in
 	// view, even if it has a violation.
 	Story bool
+}
+
+// Answer is a row in the table of what a run has found. With evidence, it leads to that place in the picture.
+type Answer struct {
+	Name     string `json:"name"`
+	Question string `json:"question"`
+	Word     string `json:"word"`
+	Samples  string `json:"samples"`
+	Remark   string `json:"remark"`
+	Evidence []Line `json:"-"`
 }
 
 // Add adds a run. It keeps only the compressed form, so the run's log can be collected.
@@ -99,6 +110,9 @@ func (p *Page) plainText() string {
 	lines := append([]string{p.Title}, p.Paragraphs...)
 	for _, run := range p.runs {
 		lines = append(append(lines, "", run.Name+": "+run.Verdict), run.Paragraphs...)
+		for _, a := range run.Answers {
+			lines = append(lines, strings.Join([]string{a.Name + ":", a.Question, a.Word, a.Samples, a.Remark}, " "))
+		}
 		for _, line := range run.Explanation {
 			lines = append(lines, line.Text)
 		}

@@ -11,23 +11,29 @@ import (
 
 // runData is a run as page/run.js reads it. Times are in microseconds.
 type runData struct {
-	Name        string     `json:"name"`
-	Verdict     string     `json:"verdict"`
-	Paragraphs  []string   `json:"paragraphs"`
-	Explanation []lineData `json:"explanation"`
-	Clock       string     `json:"clock"`
-	End         int64      `json:"end"`
-	View        [2]int64   `json:"view"`  // with which it opens
-	Focus       trace.ID   `json:"focus"` // the violation; zero: there is none
-	FocusAt     int64      `json:"focusAt"`
-	Kinds       []string   `json:"kinds"`
-	Places      []string   `json:"places"`
-	Locks       []string   `json:"locks"`
-	Spans       []byte     `json:"spans"`
-	Chunks      []chunk    `json:"chunks"`
-	Partial     bool       `json:"partial"` // events before or after the chunks are left out
-	Charts      []Chart    `json:"charts"`
-	Search      string     `json:"search"`
+	Name        string       `json:"name"`
+	Verdict     string       `json:"verdict"`
+	Paragraphs  []string     `json:"paragraphs"`
+	Answers     []answerData `json:"answers"`
+	Explanation []lineData   `json:"explanation"`
+	Clock       string       `json:"clock"`
+	End         int64        `json:"end"`
+	View        [2]int64     `json:"view"`  // with which it opens
+	Focus       trace.ID     `json:"focus"` // the violation; zero: there is none
+	FocusAt     int64        `json:"focusAt"`
+	Kinds       []string     `json:"kinds"`
+	Places      []string     `json:"places"`
+	Locks       []string     `json:"locks"`
+	Spans       []byte       `json:"spans"`
+	Chunks      []chunk      `json:"chunks"`
+	Partial     bool         `json:"partial"` // events before or after the chunks are left out
+	Charts      []Chart      `json:"charts"`
+	Search      string       `json:"search"`
+}
+
+type answerData struct {
+	Answer
+	Lines []lineData `json:"evidence"`
 }
 
 type lineData struct {
@@ -91,7 +97,10 @@ func newRunData(run Run, budget int) runData {
 	for kind := range trace.Kinds {
 		d.Kinds = append(d.Kinds, kind.String())
 	}
-	d.Explanation = c.lines(run.Explanation)
+	d.Explanation, d.Answers = c.lines(run.Explanation), []answerData{}
+	for _, a := range run.Answers {
+		d.Answers = append(d.Answers, answerData{a, c.lines(a.Evidence)})
+	}
 	var complete bool
 	if d.Spans, complete = c.spans(budget / 3); !complete {
 		d.Paragraphs = append(slices.Clip(d.Paragraphs), "This run has more grants and waits than a page can hold: the bars farthest from its violation or its end are left out.")

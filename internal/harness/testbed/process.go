@@ -185,13 +185,17 @@ func (p *Process) Terminate() {
 }
 
 // LogTail returns the end of the log. If a Go program has panicked, it begins with the reason.
-func (p *Process) LogTail() string {
+func (p *Process) LogTail() string { return Tail(p.Log, strings.Clone) }
+
+// Tail is LogTail for a log from which redact removes secrets. It does so first, because the cut may split one.
+func Tail(log string, redact func(string) string) string {
 	const enough = 2000
-	text, _ := os.ReadFile(p.Log)
+	content, _ := os.ReadFile(log)
+	text := redact(string(content))
 	for _, why := range []string{"panic: ", "fatal error: "} {
-		if at := strings.LastIndex(string(text), why); at >= 0 {
-			return string(text[at:min(len(text), at+enough)])
+		if at := strings.LastIndex(text, why); at >= 0 {
+			return text[at:min(len(text), at+enough)]
 		}
 	}
-	return string(text[max(0, len(text)-enough):])
+	return text[max(0, len(text)-enough):]
 }

@@ -15,100 +15,156 @@ import (
 
 // client is a driver, and what it has been told to do.
 type client struct {
-	process
-	place trace.Place
+	process // nil while it does not run
+	link    *link
+	number  int
+	place   trace.Place
+	home    *lock // the name for groups in which it comes first; nil: it needs a new one
+	lock    *lock // the one that it has asked for last
 
-	waiting   *trace.Span
-	abandon   func()                 // stops reading the answers to that request
+	op        string                 // of the request that ask has sent
+	abandon   func()                 // stops reading the answers to its request; nil if there is none
 	lastError atomic.Pointer[string] // among those answers
-	wasPaused bool                   // while it waited, so its grant may be an old one
+	waiting   *trace.Span
+	wasPaused bool // while it waited, so its grant may be an old one
+	wasHit    bool // by a fault of a random situation, or of the network
+	excused   bool // such a fault may cost it its lock
 
 	holding *trace.Span // until it is told to unlock, whatever it believes
 	token   uint64
 	seen    *resource // what it has read; nil after its write
+	claims
 }
 
-type grant struct {
-	to    *client
-	token uint64
+// reply is an answer that a group did not wait for.
+type reply struct {
+	driver.Answer
+	from      *client
+	asked, at time.Duration
+	err       error
 }
 
 // retryInterval is the time between requests for a lock that is busy, or whose servers fail.
 const retryInterval = 50 * time.Millisecond
 
 // start starts the client's driver, and waits until it answers.
-func (r *run) start(c *client) {
-	if r.ctx.Err() != nil {
+func (g *group) start(c *client) {
+	g.starting <- struct{}{}
+	defer func() { <-g.starting }()
+	if g.ctx.Err() != nil {
 		return
 	}
-	p, err := r.System.startDriver()
+	c.link = newLink()
+	p, err := g.System.startDriver(c.number, c.link.newFilter)
 	if err != nil {
-		r.abort(err)
+		g.abort(err)
 		return
 	}
 	c.process = p
-	r.expect(c, driver.Held, false, "before its first lock")
+	g.expect(c, driver.Held, false, "before its first lock")
 }
 
 // expect ends the run unless a request succeeds, and "held" is as expected.
-func (r *run) expect(c *client, request driver.Request, held bool, when string) {
-	began := r.Log.Now()
+func (g *group) expect(c *client, request driver.Request, held bool, when string) {
+	if g.ctx.Err() != nil {
+		return
+	}
+	began := g.now()
 	c.Send(request)
-	switch a, err := c.Receive(r.ctx, request, driver.Timeout); {
+	switch a, err := c.Receive(g.ctx, request, driver.Timeout); {
 	case err != nil:
-		r.abort(err)
+		g.abort(err)
 	case a.Error != "":
-		r.abort(c.Failure("answered %q with the error %.300q %s", request.Op, a.Error, when))
+		g.abort(c.Failure("answered %q with the error %.300q %s", request.Op, a.Error, when))
 	case request.Op != driver.Unlock.Op && a.IsHeld() != held:
-		r.abort(c.Failure("answered %q with %v %s", request.Op, !held, when))
-	case (r.Log.Now() - began).Milliseconds() < request.BusyMs*9/10:
-		r.abort(c.Failure("answered %q before its busy_ms were over", request.Op))
+		g.abort(c.Failure("answered %q with %v %s", request.Op, !held, when))
+	case (g.now() - began).Milliseconds() < request.BusyMs*9/10:
+		g.abort(c.Failure("answered %q before its busy_ms were over", request.Op))
 	}
 }
 
 func (r *run) kill(c *client) {
-	if c.waiting != nil {
+	if c.abandon != nil {
 		c.abandon() // a driver that is killed may leave half a line
 	}
 	if c.process != nil {
 		c.Kill()
+		c.link.restore()
 	}
-	r.Log.EndSpan(c.waiting)
-	r.Log.EndSpan(c.holding)
-	c.waiting, c.holding, c.seen = nil, nil, nil
+	r.endSpan(c.waiting)
+	r.endSpan(c.holding)
+	c.process, c.abandon, c.waiting, c.holding, c.seen, c.wasHit, c.excused = nil, nil, nil, nil, nil, false, false
 }
 
-func (r *run) killAll() {
-	for _, c := range r.clients {
+func (r *run) killAll(clients []*client) {
+	for _, c := range clients {
 		r.kill(c)
 	}
 }
 
-func (r *run) pause(c *client) (resume func()) {
-	if !c.Suspend() {
-		r.abort(c.Failure("was not stopped by SIGSTOP"))
+// crash kills a client as a fault.
+func (g *group) crash(c *client) {
+	g.kill(c)
+	g.say(c, trace.Fault, "is killed")
+}
+
+func (g *group) pause(c *client) (resume func()) {
+	p := c.process
+	if !p.Suspend() && p.Running() { // the next request shows why a driver has exited
+		g.abort(p.Failure("was not stopped by SIGSTOP"))
 	}
-	r.say(trace.Fault, "%s is paused", c.place)
 	c.wasPaused = c.waiting != nil
-	span := r.Log.BeginSpan(trace.Span{Kind: trace.FaultSpan, Place: c.place, Label: "paused"})
+	return g.during(c, "is paused", "goes on", p.Resume)
+}
+
+// during tells of a fault that has begun, and returns a function that ends it.
+func (g *group) during(c *client, begins, ends string, end func()) func() {
+	g.say(c, trace.Fault, "%s", begins)
+	span := g.beginSpan(trace.Span{Kind: trace.FaultSpan, Place: c.place, Label: begins}, g.now())
 	return func() {
-		r.say(trace.Fault, "%s goes on", c.place)
-		r.Log.EndSpan(span)
-		c.Resume()
+		g.say(c, trace.Fault, "%s", ends)
+		g.endSpan(span)
+		end()
 	}
 }
 
-// request asks for the lock until it is granted, and does not wait for that.
-func (r *run) request(c *client) {
-	c.waiting, c.wasPaused = r.Log.BeginSpan(trace.Span{Kind: trace.WaitSpan, Place: c.place, Lock: r.lock}), false
+// request asks for the group's lock until it is granted, and does not wait for that.
+func (g *group) request(c *client) { g.requestLock(c, g.lock) }
+
+func (g *group) requestLock(c *client, l *lock) {
+	if g.ctx.Err() == nil && c.process != nil {
+		c.lock, c.wasPaused = l, false
+		c.waiting = g.beginSpan(trace.Span{Kind: trace.WaitSpan, Place: c.place, Lock: l.name}, g.now())
+		g.ask(c, driver.Lock(l.name, g.TTL, true))
+	}
+}
+
+// ask sends a request, whose answer arrives in replies. It repeats a request for a lock until that is granted.
+func (g *group) ask(c *client, request driver.Request) {
 	c.lastError.Store(nil)
-	ctx, cancel := context.WithCancel(r.ctx)
-	ended := make(chan struct{})
-	r.requests.Go(func() {
+	ctx, cancel := context.WithCancel(g.ctx)
+	r, ended := reply{from: c, asked: g.now()}, make(chan struct{})
+	c.op = request.Op
+	c.Send(request)
+	g.requests.Go(func() {
 		defer close(ended)
 		defer cancel()
-		for ctx.Err() == nil && !r.requestOnce(ctx, c) {
-			sleep(ctx, retryInterval)
+		for {
+			r.Answer, r.err = c.Receive(ctx, request, math.MaxInt64)
+			if r.at = g.now(); request.Op != "lock" || r.err != nil || r.isGrant() {
+				break
+			}
+			if r.Error != "" {
+				c.lastError.Store(new(r.Error))
+			}
+			if !sleep(ctx, retryInterval) {
+				return
+			}
+			c.Send(request)
+		}
+		select {
+		case g.replies <- r:
+		case <-ctx.Done():
 		}
 	})
 	c.abandon = func() {
@@ -117,152 +173,158 @@ func (r *run) request(c *client) {
 	}
 }
 
-func (r *run) requestOnce(ctx context.Context, c *client) (granted bool) {
-	request := driver.Lock(r.lock, r.TTL, true)
-	c.Send(request)
-	switch a, err := c.Receive(ctx, request, math.MaxInt64); {
-	case ctx.Err() != nil:
-	case err != nil:
-		r.abort(err)
-	case a.Error != "":
-		c.lastError.Store(&a.Error)
-	case !a.Busy && (a.IsHeld() || a.Held == nil && a.Token != 0):
-		select {
-		case r.grants <- grant{c, a.Token}:
-		case <-ctx.Done():
-		}
-		return true
-	}
-	return false
+func (r reply) isGrant() bool {
+	return r.Error == "" && !r.Busy && (r.IsHeld() || r.Held == nil && r.Token != 0)
 }
 
-// grantedWithin returns the next client that is granted the lock, or nil.
-func (r *run) grantedWithin(limit time.Duration) *client {
-	ctx, cancel := context.WithTimeout(r.ctx, limit)
+// grantedWithin returns the next client that is granted the lock, or nil. That client has read the resource.
+func (g *group) grantedWithin(limit time.Duration) *client {
+	ctx, cancel := context.WithTimeout(g.ctx, limit)
 	defer cancel()
-	return r.granted(ctx)
+	return g.granted(ctx)
 }
 
-func (r *run) granted(ctx context.Context) *client {
+func (g *group) granted(ctx context.Context) *client {
 	select {
-	case g := <-r.grants:
-		r.noteGrant(g.to, g.token)
-		return g.to
+	case r := <-g.replies:
+		c := r.from
+		if c.abandon = nil; r.err != nil {
+			g.abort(r.err)
+			return nil
+		}
+		if what := g.noteGrant(r); c.wasPaused {
+			g.say(c, trace.Lock, "is granted %s", what)
+		} else {
+			g.say(c, trace.Lock, "is granted %s, and reads %d", what, c.lock.value)
+			g.read(c)
+		}
+		return c
 	case <-ctx.Done():
 		return nil
 	}
 }
 
-func (r *run) noteGrant(c *client, token uint64) {
-	what := "the lock"
-	if token != 0 {
-		what = fmt.Sprint("token ", token)
+// noteGrant makes a waiter a holder, and returns what it was granted.
+func (g *group) noteGrant(r reply) (what string) {
+	c, what := r.from, "the lock"
+	if r.Token != 0 {
+		what = fmt.Sprint("token ", r.Token)
 	}
-	r.Log.EndSpan(c.waiting)
-	c.waiting, c.token = nil, token
-	c.holding = r.Log.BeginSpan(trace.Span{Kind: trace.BeliefSpan, Place: c.place, Lock: r.lock, Label: what})
-	if c.wasPaused {
-		r.say(trace.Lock, "%s is granted %s", c.place, what)
-		return
-	}
-	r.say(trace.Lock, "%s is granted %s, and reads %d", c.place, what, r.resource.value)
-	r.read(c)
+	g.endSpan(c.waiting)
+	c.waiting, c.token, c.claims = nil, r.Token, claims{waited: r.at - r.asked, until: trace.Open}
+	c.holding = g.beginSpan(trace.Span{Kind: trace.BeliefSpan, Place: c.place, Lock: c.lock.name, Label: what}, r.at)
+	return what
 }
 
 // heldFor returns the time since a holder's grant.
-func (r *run) heldFor(c *client) time.Duration { return r.Log.Now() - c.holding.From }
+func (g *group) heldFor(c *client) time.Duration { return g.now() - c.holding.From }
 
-// patience is how long a client may hang. Clients back off while their servers are down.
-func (r *run) patience() time.Duration {
-	if r.ifStuck.Question == recovery {
-		return max(5*r.TTL, driver.Timeout)
+// patience is how long a client may hang. Clients back off while they can't reach their servers.
+func (g *group) patience() time.Duration {
+	if g.ifStuck.Question == recovery || g.ifStuck.Question == network {
+		return max(5*g.TTL, driver.Timeout)
 	}
-	return 5 * r.TTL
+	return 5 * g.TTL
 }
 
-func (r *run) waiter() *client {
-	if at := slices.IndexFunc(r.clients, func(c *client) bool { return c.waiting != nil }); at >= 0 {
-		return r.clients[at]
+// first returns the first client of the group for which a condition holds, or nil.
+func (g *group) first(is func(*client) bool) *client {
+	if at := slices.IndexFunc(g.clients, is); at >= 0 {
+		return g.clients[at]
 	}
 	return nil
 }
 
+func (g *group) waiter() *client { return g.first(func(c *client) bool { return c.waiting != nil }) }
+
 // nextHolder waits for a grant of the free lock. If it returns nil, the situation is aborted.
-func (r *run) nextHolder() *client {
-	if c := r.grantedWithin(r.patience()); c != nil {
-		return c
+func (g *group) nextHolder() *client {
+	c := g.grantedWithin(g.patience())
+	if c == nil && g.ctx.Err() == nil {
+		g.starved(g.waiter())
 	}
-	c, problem := r.waiter(), fmt.Sprintf("has not got the lock within %v", r.patience())
+	return c
+}
+
+func (g *group) starved(c *client) {
+	problem := fmt.Sprintf("has not got the lock within %v", g.patience())
 	if last := c.lastError.Load(); last != nil {
 		problem += fmt.Sprintf("; its last error: %.300q", *last)
 	}
-	r.stuck(c, problem)
-	return nil
+	g.stuck(c, problem)
 }
 
-func (r *run) stuck(c *client, problem string) {
-	if r.ifStuck.Question == nil {
-		r.abort(c.Failure("was asked for %s, which is new or has been unlocked, and %s", r.lock, problem))
+func (g *group) stuck(c *client, problem string) {
+	if g.ifStuck.Question == nil {
+		g.abort(c.Failure("was asked for %s, which is new or has been unlocked, and %s", c.lock.name, problem))
 		return
 	}
-	r.say(trace.Client, "%s %s", c.place, problem)
-	r.judge(r.ifStuck.Question, false, r.ifStuck.Remark)
-	r.abort(errStuck)
+	g.say(c, trace.Client, "%s", problem)
+	seen := c.lock.no(g.ifStuck.Question, g.ifStuck.Remark)
+	seen.Unsafe = false
+	g.find(seen)
+	g.abort(errStuck)
 }
 
-func (r *run) receive(c *client, request driver.Request) driver.Answer {
-	ctx, cancel := context.WithTimeout(r.ctx, r.patience())
+// receive waits for the answer to a request that was sent without ask.
+func (g *group) receive(c *client, request driver.Request) driver.Answer {
+	ctx, cancel := context.WithTimeout(g.ctx, g.patience())
 	defer cancel()
 	a, err := c.Receive(ctx, request, math.MaxInt64)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		r.stuck(c, fmt.Sprintf("has not answered %q within %v", request.Op, r.patience()))
+		g.stuck(c, fmt.Sprintf("has not answered %q within %v", request.Op, g.patience()))
 	case err != nil:
-		r.abort(err)
-	case a.Error != "":
-		r.say(trace.Client, "%s answers %q with the error %.300q", c.place, request.Op, a.Error)
+		g.abort(err)
 	}
+	g.sayError(c, request.Op, a)
 	return a
 }
 
-// believes asks a client whether it holds the lock. An error counts as no, because a program would stop its work.
-func (r *run) believes(c *client) bool {
-	c.Send(driver.Held)
-	return r.tell(c, r.receive(c, driver.Held))
+func (g *group) sayError(c *client, op string, a driver.Answer) {
+	if a.Error != "" {
+		g.say(c, trace.Client, "answers %q with the error %.300q", op, a.Error)
+	}
 }
 
-// tell adds a client's belief to the story, and returns it.
-func (r *run) tell(c *client, a driver.Answer) bool {
+// believes asks a client whether it holds the lock. An error counts as no, because a program would stop its work.
+func (g *group) believes(c *client) bool {
+	c.Send(driver.Held)
+	return g.sayBelief(c, g.receive(c, driver.Held))
+}
+
+// sayBelief adds a client's belief to the story, and returns it.
+func (g *group) sayBelief(c *client, a driver.Answer) bool {
 	if a.IsHeld() {
-		r.say(trace.Client, "%s says that it holds the lock", c.place)
+		g.say(c, trace.Client, "says that it holds the lock")
 	} else if a.Error == "" {
-		r.say(trace.Client, "%s says that it has lost the lock", c.place)
+		g.say(c, trace.Client, "says that it has lost the lock")
 	}
 	return a.IsHeld()
 }
 
-func (r *run) endWork(c *client) {
-	r.write(c)
-	r.say(trace.Lock, "%s unlocks", c.place)
-	r.Log.EndSpan(c.holding)
+func (g *group) endWork(c *client) {
+	g.write(c)
+	g.say(c, trace.Lock, "unlocks")
+	g.endSpan(c.holding)
 	c.holding = nil
 }
 
-func (r *run) unlock(c *client) {
-	r.endWork(c)
+func (g *group) unlock(c *client) {
+	g.endWork(c)
 	c.Send(driver.Unlock)
-	r.receive(c, driver.Unlock)
+	g.receive(c, driver.Unlock)
 }
 
 // serveAll lets each holder unlock, and then each waiter.
-func (r *run) serveAll() {
-	for r.ctx.Err() == nil {
-		for _, c := range r.clients {
+func (g *group) serveAll() {
+	for g.ctx.Err() == nil {
+		for _, c := range g.clients {
 			if c.holding != nil {
-				r.unlock(c)
+				g.unlock(c)
 			}
 		}
-		if r.waiter() == nil || r.nextHolder() == nil {
+		if g.waiter() == nil || g.nextHolder() == nil {
 			return
 		}
 	}

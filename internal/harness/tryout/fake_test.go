@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"lockd/internal/harness/driver"
+	"lockd/internal/harness/testbed"
 )
 
 const ttl = 3 * time.Second
@@ -67,7 +68,7 @@ func (s *fakeSystem) isUp() bool {
 	return time.Now().After(s.downUntil) && (s.faults < 2 || !s.has("no-reconnect"))
 }
 
-func (s *fakeSystem) startDriver() (process, error) {
+func (s *fakeSystem) startDriver(int, func() testbed.Filter) (process, error) {
 	d := &fakeDriver{fakeSystem: s, answers: make(chan driver.Answer, 100)}
 	go func() {
 		for alive := true; alive && sleep(context.Background(), 30*time.Millisecond); {
@@ -173,6 +174,9 @@ func (d *fakeDriver) lock() *driver.Answer {
 
 func (d *fakeDriver) Send(r driver.Request) { d.locked(func() { d.request, d.asked = r, time.Now() }) }
 func (d *fakeDriver) Resume()               { d.locked(func() { d.paused = false }) }
+
+func (d *fakeDriver) Running() bool     { return true }
+func (d *fakeDriver) resetConnections() {}
 
 func (d *fakeDriver) Suspend() bool {
 	if d.has("stops-late") {

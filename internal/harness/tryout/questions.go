@@ -1,38 +1,51 @@
 package tryout
 
-import "lockd/internal/harness/report"
+import (
+	"slices"
+
+	"lockd/internal/harness/report"
+)
 
 // Question is one property of a lock. The good answer is yes.
 type Question struct {
 	Name, Text string
-	Liveness   bool // a no means that a client was not served
+	fails      string // completes "It fails when"
+	// If the oracle blames this question's faults, these explain two holders and a client that hangs.
+	twoHolders, stuck string
 }
 
 // The names are promised, because --require takes them.
 var (
-	exclusion  = &Question{Name: "exclusion", Text: "Is there one holder at a time, without faults?"}
-	renewal    = &Question{Name: "renewal", Text: "Does a running holder keep the lock beyond its TTL?"}
-	handover   = &Question{Name: "handover", Text: "Does a waiter get the lock after an unlock?", Liveness: true}
-	crash      = &Question{Name: "crash", Text: "Does the lock come back after a client is killed?", Liveness: true}
-	pause      = &Question{Name: "pause", Text: "Does a paused client know that it has lost the lock?"}
-	lateUnlock = &Question{Name: "late-unlock", Text: "Does a late unlock leave the next holder alone?"}
-	unguarded  = &Question{Name: "unguarded", Text: "Does a resource that checks nothing keep every update?"}
-	tokens     = &Question{Name: "tokens", Text: "Are there fencing tokens, and do they always rise?"}
-	fencing    = &Question{Name: "fencing", Text: "Does a resource that checks them refuse every late write?"}
-	outage     = &Question{Name: "outage", Text: "Is there one holder at a time when the servers fail?"}
-	recovery   = &Question{Name: "recovery", Text: "Does the lock come back after the servers' fault?", Liveness: true}
+	exclusion = &Question{Name: "exclusion", Text: "Is there one holder at a time, without faults?",
+		fails: "clients compete", twoHolders: notExclusive}
+	renewal = &Question{Name: "renewal", Text: "Does a running holder keep the lock beyond its TTL?",
+		fails: "work takes longer than the TTL"}
+	handover = &Question{Name: "handover", Text: "Does a waiter get the lock after an unlock?", fails: "clients wait for it"}
+	crash    = &Question{Name: "crash", Text: "Does the lock pass to one client after another is killed?",
+		fails: "a client crashes", twoHolders: racedForStaleLock, stuck: noExpiry}
+	pause = &Question{Name: "pause", Text: "Does a paused client know that it has lost the lock?",
+		fails: "a client pauses", twoHolders: unnoticedPause}
+	lateUnlock = &Question{Name: "late-unlock", Text: "Does a late unlock leave the next holder alone?", fails: "an unlock comes late"}
+	network    = &Question{Name: "network", Text: "Does the lock work when messages are late or lost?",
+		fails: "messages are late or lost", twoHolders: trustsMessages, stuck: lostWithMessage}
+	unguarded = &Question{Name: "unguarded", Text: "Does a resource that checks nothing keep every update?"}
+	tokens    = &Question{Name: "tokens", Text: "Are there fencing tokens, and do they always rise?", fails: "a resource relies on its tokens"}
+	fencing   = &Question{Name: "fencing", Text: "Does a resource that checks them refuse every late write?"}
+	outage    = &Question{Name: "outage", Text: "Is there one holder at a time when the servers fail?", fails: "its servers fail"}
+	recovery  = &Question{Name: "recovery", Text: "Does the lock come back after the servers' fault?", fails: "its servers come back"}
 )
 
 // Questions are in the order of a report.
-var Questions = []*Question{exclusion, renewal, handover, crash, pause, lateUnlock, unguarded, tokens, fencing, outage, recovery}
+var Questions = []*Question{exclusion, renewal, handover, crash, pause, lateUnlock, network, unguarded, tokens, fencing, outage, recovery}
 
 // Answer is what a run has seen of a question.
 type Answer struct {
 	*Question
-	Yes, No int // how often
-	// Remark explains the first no. Without one, it says what could not be tested, if anything.
+	Yes, No int  // how often
+	Unsafe  bool // a no means more than that a client was not served
+	// Remark explains the first no, or the first unsafe one. Without one, it may say what could not be tested.
 	Remark   string
-	Evidence []report.Line // of the first no
+	Evidence []report.Line // of that no
 	void     bool          // no yes counts, because the run was too short or too gentle for this lock
 	faults   []string      // the commands that have had a yes
 }
@@ -48,13 +61,34 @@ func (a Answer) Word() string {
 	return "not tested"
 }
 
+// IsInherent reports whether the answer is a no that every lock with a lease gets.
+func (a Answer) IsInherent() bool { return a.Question == unguarded && a.No > 0 }
+
 func (a *Answer) add(seen Answer) {
-	if a.No == 0 && seen.Remark != "" {
+	if seen.Remark != "" && (a.No == 0 || seen.Unsafe && !a.Unsafe) {
 		a.Remark, a.Evidence = seen.Remark, seen.Evidence
 	}
-	a.Yes, a.No, a.faults = a.Yes+seen.Yes, a.No+seen.No, append(a.faults, seen.faults...)
+	a.Yes, a.No, a.Unsafe, a.faults = a.Yes+seen.Yes, a.No+seen.No, a.Unsafe || seen.Unsafe, append(a.faults, seen.faults...)
 	if a.void = a.void || seen.void; a.void {
 		a.Yes = 0
+	}
+}
+
+// Answers has one Answer for each of the Questions.
+type Answers []Answer
+
+func newAnswers() (all Answers) {
+	for _, q := range Questions {
+		all = append(all, Answer{Question: q})
+	}
+	return all
+}
+
+func (all Answers) of(q *Question) *Answer { return &all[slices.Index(Questions, q)] }
+
+func (all Answers) add(found ...Answer) {
+	for _, seen := range found {
+		all.of(seen.Question).add(seen)
 	}
 }
 
@@ -62,7 +96,7 @@ func (a *Answer) add(seen Answer) {
 const (
 	notExclusive = "A second client got the lock long before the first one's TTL was over. If that nearly always happens, " +
 		"the lock is local to a process, or all processes use one owner ID. Otherwise checking and taking it are not " +
-		"one atomic step, or its lease is far shorter than --ttl."
+		"one atomic step, an unlock lets in both a waiter and a newcomer, or its lease is far shorter than --ttl."
 	unnoticedExpiry = "The lock passed on, and its running holder did not notice. A holder must count its lease on its " +
 		"own clock, from the sending of the last renewal that succeeded, and stop when that time is over."
 	notRenewed = "A running holder lost the lock, so its lease is not renewed, or too late. Renew it in the background, " +
@@ -82,9 +116,20 @@ const (
 		"pause may come just after the check, so the resource must check a fencing token."
 	releasedByName = "A former holder has released the lock of the next one. Store a unique ID with each grant, and " +
 		"compare it and delete the lock in one atomic step."
-	lostUpdate = "An update was lost. That can happen with every lock that can be taken from a living holder, lockd's " +
-		"too. Only the resource can prevent it, by checking a fencing token or a version: see docs/use/fencing.md."
-	noTokens = "The driver reports no tokens. If the service has a number that rises with each grant, such as a " +
+	racedForStaleLock = "After a client's death, two clients took the lock. Finding a lock stale and replacing it must be " +
+		"one atomic step, or the slower waiter removes the lock of the faster one."
+	trustsMessages = "A late or lost message gave the lock two holders, or took it from a healthy one. Each request must " +
+		"check the owner and change the lock in one atomic step. A client must count its lease from the sending of a " +
+		"request, and stop when that time is over, also while it waits for an answer."
+	lostWithMessage = "A client hangs after a message was late or lost. A request may have taken effect although it " +
+		"failed, so its retry must recognise its own lock or place in the queue. An unlock must stop the renewals even if " +
+		"it fails, and a waiter must look at the lock again after it has subscribed."
+	bypassed = "The driver has sent nothing through its proxies. Its command or environment must have each server's " +
+		"address exactly as --proxy has it, and the library must not learn other addresses from the servers."
+	outranked = "A client says that it holds the lock, although a token at least as high as its own has been granted. " +
+		"Either it has missed the end of its lease, or tokens are not drawn in the same atomic step as the grant."
+	lostUpdate = "As with every lease, lockd's too, only a fencing token or a version protects the resource."
+	noTokens   = "The driver reports no tokens. If the service has a number that rises with each grant, such as a " +
 		"revision, report that. Otherwise make each write conditional on the version that was read."
 	fallingToken = "A token was not above all earlier ones, so a resource would refuse a current holder, or admit a former " +
 		"one. Draw tokens in the same atomic step as the grant, from one counter that survives restarts."

@@ -1,67 +1,95 @@
 package tryout
 
 import (
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"time"
+
 	"lockd/fence"
+	"lockd/internal/harness/report"
 	"lockd/internal/harness/trace"
 )
+
+// lock is one name, with the resource that it protects.
+type lock struct {
+	resource
+	name       string
+	highest    uint64        // of the tokens
+	lateUnlock time.Duration // when the last unlock ended whose lease may have been over
+	story
+}
+
+// story is the last lines about a lock.
+type story struct{ faults, lines []report.Line }
+
+// How many lines a story keeps, and how many earlier faults.
+const maxLines, maxFaults = 12, 3
+
+func (s *story) add(line report.Line, isFault bool) {
+	s.lines = append(s.lines[max(0, len(s.lines)-maxLines+1):], line)
+	if isFault {
+		s.faults = append(s.faults[max(0, len(s.faults)-maxFaults+1):], line)
+	}
+}
 
 // resource is a counter. Each holder reads it at its grant, and writes the next number before it unlocks. The counter
 // takes every write, and a guard beside it says which ones it would have refused.
 type resource struct {
 	value, writes int
 	reads         int
-	highest       uint64 // of the tokens
 	guard         *fence.Guard
 }
 
-func newResource() resource { return resource{guard: fence.New()} }
-
-func (r *run) admits(c *client) bool {
-	return r.resource.guard.Do(r.ctx, r.lock, fence.Token(c.token), func() error { return nil }) == nil
+// newLock draws a name, which avoids what an earlier run has left locked, and another run at the same time.
+func newLock() *lock {
+	return &lock{name: "chaos-try-" + rand.Text()[:10], resource: resource{guard: fence.New()}}
 }
 
-func (r *run) read(c *client) {
-	s := &r.resource
+// no returns a bad answer, with the end of the story.
+func (l *lock) no(q *Question, remark string) Answer {
+	earlier := slices.DeleteFunc(slices.Clone(l.faults), func(line report.Line) bool { return slices.Contains(l.lines, line) })
+	return Answer{Question: q, No: 1, Unsafe: q != handover, Remark: remark, Evidence: append(earlier, l.lines...)}
+}
+
+func (g *group) admits(c *client) bool {
+	return c.lock.guard.Do(g.ctx, c.lock.name, fence.Token(c.token), func() error { return nil }) == nil
+}
+
+func (g *group) read(c *client) {
+	l := c.lock
 	switch {
-	case s.reads > 0 && (c.token == 0) != (s.highest == 0):
-		r.abort(c.Failure("reports a token for only some grants; tokens begin at 1"))
+	case l.reads > 0 && (c.token == 0) != (l.highest == 0):
+		g.abort(c.Failure("reports a token for only some grants; tokens begin at 1"))
 	case c.token == 0:
-		r.find(Answer{Question: tokens, No: 1, Remark: noTokens})
-	case c.token <= s.highest && !r.believes(c):
+		g.find(Answer{Question: tokens, No: 1, Unsafe: true, Remark: noTokens})
+	case c.token <= l.highest && !g.believes(c):
 		return // an old grant has arrived late
-	case c.token <= s.highest:
-		r.say(trace.Note, "token %d was granted before that", s.highest)
-		r.judge(tokens, false, fallingToken)
-	case s.reads > 0:
-		r.judge(tokens, true, "")
+	case c.token <= l.highest:
+		g.tell(l, trace.Note, fmt.Sprintf("token %d was granted before that", l.highest))
+		g.judge(tokens, false, fallingToken)
+	case l.reads > 0:
+		g.judge(tokens, true, "")
 	}
-	r.admits(c) // a read raises the mark
-	s.reads, s.highest = s.reads+1, max(s.highest, c.token)
-	c.seen = new(*s)
-}
-
-// discountTokens withdraws what was found about tokens if the lock does not exclude. Simultaneous grants arrive in any
-// order.
-func (r *run) discountTokens() {
-	if r.answer(exclusion).Remark == notExclusive && r.answer(tokens).Remark != noTokens {
-		*r.answer(tokens), *r.answer(fencing) = Answer{Question: tokens}, Answer{Question: fencing}
-	}
+	g.admits(c) // a read raises the mark
+	l.reads, l.highest = l.reads+1, max(l.highest, c.token)
+	c.seen = new(l.resource)
 }
 
 // write does nothing if the client has written under this grant already.
-func (r *run) write(c *client) {
-	s, seen := &r.resource, c.seen
+func (g *group) write(c *client) {
+	l, seen := c.lock, c.seen
 	if seen == nil {
 		return
 	}
-	if s.writes == seen.writes {
-		r.say(trace.Client, "%s writes %d", c.place, seen.value+1)
+	if l.writes == seen.writes {
+		g.say(c, trace.Client, "writes %d", seen.value+1)
 	} else {
-		r.say(trace.Client, "%s writes %d over an update that it has not read", c.place, seen.value+1)
-		r.judge(unguarded, false, lostUpdate)
+		g.say(c, trace.Client, "writes %d over an update that it has not read", seen.value+1)
+		g.judge(unguarded, false, lostUpdate)
 	}
-	if late := s.reads > seen.reads; late && c.token != 0 {
-		r.judge(fencing, !r.admits(c), admittedLate)
+	if late := l.reads > seen.reads; late && c.token != 0 {
+		g.judge(fencing, !g.admits(c), admittedLate)
 	}
-	s.value, s.writes, c.seen = seen.value+1, s.writes+1, nil
+	l.value, l.writes, c.seen = seen.value+1, l.writes+1, nil
 }

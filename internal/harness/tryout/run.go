@@ -3,15 +3,13 @@ package tryout
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
-	"fmt"
 	mathrand "math/rand/v2"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
 
-	"lockd/internal/harness/report"
 	"lockd/internal/harness/trace"
 	"lockd/internal/product/boottime"
 	"lockd/sim/draw"
@@ -20,49 +18,48 @@ import (
 // Config describes a run.
 type Config struct {
 	System   System
+	Clients  int      // how many drivers may run, at least MinClients
+	Proxied  bool     // whether the System puts proxies before the servers
 	Faults   []string // commands that break the servers and repair them
+	Redactor Redactor // for those commands
 	Seed     uint64
 	TTL      time.Duration
 	Duration time.Duration // after which no situation begins, except those of the first round
 	Progress func(situation string)
 }
 
+// MinClients is the size of a group that plays a scripted situation.
+const MinClients = 3
+
 // Result is what a run has found.
 type Result struct {
-	Answers   []Answer // one for each of the Questions
-	Discarded int      // situations in which this process stood still
+	Answers   Answers
+	Played    int  // situations
+	Discarded int  // situations in which this process stood still
+	Skipped   int  // situations for which the first round had no time
+	Serial    bool // locks of different names exclude each other, so only one group could play at a time
 	Log       *trace.Log
 }
 
 // ErrStalls ends a run in which this process stands still again and again.
 var ErrStalls = errors.New("chaos itself stood still in every attempt at a situation; use a longer --ttl, or a less busy machine")
 
-// errStuck ends a situation in which a client hangs. That is an answer, and not a failure of the run.
-var errStuck = errors.New("a client hangs")
-
 const (
 	maxAttempts = 5  // at one situation
-	maxEvidence = 10 // lines
+	roundTTLs   = 40 // after this many TTLs, a round begins only its essential situations
 )
 
+// run hands situations and idle clients to groups, and collects their findings.
 type run struct {
 	Config
 	Result
-	draws      draw.Draws
-	stalls     *stallWatch
-	clients    []*client
-	lock       string // empty: the drivers and the lock have to be replaced
-	resource   resource
-	faultError error // ends the run whatever else happens, because the servers may be broken
+	draws    draw.Draws
+	stalls   *stallWatch
+	logging  sync.Mutex    // guards the Log, which all groups write
+	starting chan struct{} // limits how many drivers start at once, because that takes CPU time from the holders
 
-	// These belong to the current situation. After it is aborted, its steps return at once, and find nothing.
-	ctx      context.Context
-	abort    context.CancelCauseFunc
-	grants   chan grant
-	requests sync.WaitGroup
-	story    []report.Line
-	found    []Answer
-	ifStuck  Answer // what it means if a client hangs; without a question, the driver is wrong
+	idle        []*client
+	underFaults Answers // from the oracle, which may blame a fault only if the lock works without one
 }
 
 // Run tries a lock. With an error, the result has what was found until then.
@@ -71,14 +68,14 @@ func Run(ctx context.Context, config Config) (Result, error) {
 }
 
 func newRun(config Config, clock func() time.Duration) *run {
-	r := &run{Config: config, draws: draw.New(config.Seed, "try"), stalls: &stallWatch{clock: clock, limit: config.TTL / 6}}
-	var places []trace.Place
-	for number := 1; number <= 3; number++ {
-		places = append(places, trace.ClientPlace(number))
-		r.clients = append(r.clients, &client{place: trace.ClientPlace(number)})
+	r := &run{
+		Config: config, Result: Result{Answers: newAnswers()}, underFaults: newAnswers(), draws: draw.New(config.Seed, "try"),
+		stalls: &stallWatch{clock: clock, limit: config.TTL / 6}, starting: make(chan struct{}, runtime.NumCPU()),
 	}
-	for _, q := range Questions {
-		r.Answers = append(r.Answers, Answer{Question: q})
+	var places []trace.Place
+	for number := 1; number <= config.Clients; number++ {
+		places = append(places, trace.ClientPlace(number))
+		r.idle = append(r.idle, &client{number: number, place: trace.ClientPlace(number), home: newLock()})
 	}
 	began := clock()
 	r.Log = trace.New(&trace.Options{Keep: true}, nil)
@@ -88,104 +85,122 @@ func newRun(config Config, clock func() time.Duration) *run {
 
 func (r *run) execute(ctx context.Context) (Result, error) {
 	defer r.stalls.start()()
-	defer r.killAll()
-	if len(r.Faults) == 0 {
-		r.answer(outage).Remark = "Name a command that breaks and repairs the servers with --fault."
-	}
 	err := r.playRounds(ctx)
-	r.discountTokens()
-	r.demandAllFaults()
+	r.killAll(r.idle)
+	r.conclude()
 	return r.Result, err
 }
 
 func (r *run) playRounds(ctx context.Context) error {
-	for first := true; ; first = false {
-		for _, s := range r.drawRound() {
-			if !first && r.Log.Now() >= r.Duration {
-				return nil
+	err := r.playAll(ctx, []situation{introduction}, 0)
+	for first := true; err == nil && r.Answers.of(recovery).No == 0 && (first || r.Log.Now() < r.Duration); first = false {
+		err = r.playRound(ctx, first)
+	}
+	return err
+}
+
+// playRound puts the servers' faults last, because the servers may not recover.
+func (r *run) playRound(ctx context.Context, first bool) error {
+	deadline := r.Log.Now() + roundTTLs*r.TTL
+	if !first {
+		deadline = min(deadline, r.Duration)
+		defer func(skipped int) { r.Skipped = skipped }(r.Skipped)
+	}
+	err := r.playAll(ctx, r.drawRound(first), deadline)
+	for _, command := range r.Faults {
+		if err == nil && r.Answers.of(recovery).No == 0 && (first || r.Log.Now() < r.Duration) {
+			r.killAll(r.idle[MinClients:]) // their broken connections would spoil later situations
+			err = r.playAll(ctx, []situation{serversFail(command)}, 0)
+		}
+	}
+	return err
+}
+
+// playAll plays situations and their sequels, as many at once as there are clients for. The first error ends them all.
+func (r *run) playAll(ctx context.Context, queue []situation, deadline time.Duration) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	ended, playing := make(chan *group), 0
+	var failure error
+	for playing > 0 || len(queue) > 0 && ctx.Err() == nil {
+		switch {
+		case len(queue) == 0 || ctx.Err() != nil || playing > 0 && (r.Serial || len(r.idle) < r.size(queue[0])):
+			g := <-ended
+			playing, r.idle = playing-1, append(g.clients, r.idle...) // those first whose drivers run
+			next, err := r.collect(g)
+			if queue = append(queue, next...); err != nil {
+				failure = cmp.Or(failure, err)
+				cancel(err)
 			}
-			if err := r.play(ctx, s); err != nil || r.answer(recovery).No > 0 {
-				return err
-			}
+		case !queue[0].essential && r.Log.Now() >= deadline:
+			queue, r.Skipped = queue[1:], r.Skipped+1
+		default:
+			g := r.newGroup(queue[0])
+			queue, playing = queue[1:], playing+1
+			go func() {
+				g.perform(ctx)
+				ended <- g
+			}()
 		}
 	}
+	return cmp.Or(failure, context.Cause(ctx))
 }
 
-// play repeats a situation until this process has not stood still in it, and then keeps its findings.
-func (r *run) play(ctx context.Context, s situation) error {
-	r.Progress(s.name)
-	for range maxAttempts {
-		stalls := r.stalls.count()
-		err := r.attempt(ctx, s)
-		if err := cmp.Or(r.faultError, context.Cause(ctx)); err != nil {
-			return err
+func (r *run) size(s situation) int { return min(max(s.clients, MinClients), r.Clients) }
+
+// collect keeps the findings of a group, and returns the situations that follow from them.
+func (r *run) collect(g *group) ([]situation, error) {
+	if g.stalled {
+		if r.Discarded++; g.situation.attempts+1 == maxAttempts {
+			return nil, ErrStalls
 		}
-		if r.stalls.count() > stalls {
-			r.Log.Say(trace.Note, "chaos stood still, so this situation does not count")
-			r.Discarded, r.lock = r.Discarded+1, ""
-			sleep(ctx, r.TTL) // the servers may have stood still too
-			continue
-		}
-		for _, seen := range r.found {
-			r.answer(seen.Question).add(seen)
-		}
-		if errors.Is(err, errStuck) {
-			r.lock, err = "", nil
-		}
-		return err
+		g.situation.attempts++
+		return []situation{g.situation}, nil
 	}
-	return ErrStalls
+	if g.err == nil {
+		r.Played++
+	}
+	r.Answers.add(g.found...)
+	r.underFaults.add(g.foundUnderFaults...)
+	return g.sequels, g.err
 }
 
-func (r *run) attempt(ctx context.Context, s situation) error {
-	r.ctx, r.abort = context.WithCancelCause(ctx)
-	defer r.requests.Wait()
-	defer r.abort(nil)
-	r.grants, r.found = make(chan grant), nil
-	if r.lock == "" {
-		// A new name avoids what an earlier run has left locked, and another run at the same time.
-		r.lock, r.resource, r.ifStuck = "chaos-try-"+rand.Text()[:10], newResource(), Answer{}
-		r.introduce()
-		if r.ctx.Err() != nil {
-			r.found = nil // a wrong driver shows nothing about its lock
-			return context.Cause(r.ctx)
-		}
+// conclude withdraws the answers that the run as a whole does not support, and says why others are missing.
+func (r *run) conclude() {
+	excludes := r.Answers.of(exclusion).Remark != notExclusive
+	if excludes && r.Answers.of(renewal).Remark != lostOnArrival {
+		r.Answers.add(r.underFaults...)
 	}
-	r.Log.Say(trace.Note, "next: "+s.name)
-	r.story, r.ifStuck = nil, Answer{Question: handover, Remark: notHandedOver}
-	shuffle(r.draws, r.clients)
-	s.play(r.clients[0], r.clients[1], r.clients[2])
-	r.serveAll()
-	return context.Cause(r.ctx)
+	if !excludes && r.Answers.of(tokens).Remark != noTokens { // simultaneous grants arrive in any order
+		*r.Answers.of(tokens), *r.Answers.of(fencing) = Answer{Question: tokens}, Answer{Question: fencing}
+	}
+	if !r.Proxied {
+		r.Answers.of(network).Remark = "Name the lock's servers with --proxy, so that faults can hit each message."
+	}
+	if len(r.Faults) == 0 {
+		r.Answers.of(outage).Remark = "Name a command that breaks and repairs the servers with --fault."
+	}
+	r.demandAllFaults()
 }
 
-func (r *run) answer(q *Question) *Answer { return &r.Answers[slices.Index(Questions, q)] }
-
-// judge counts a yes, or a no with its remark and the last lines of the story.
-func (r *run) judge(q *Question, yes bool, remark string) {
-	if yes {
-		r.find(Answer{Question: q, Yes: 1})
-	} else {
-		r.find(Answer{Question: q, No: 1, Remark: remark, Evidence: r.story[max(0, len(r.story)-maxEvidence):]})
+// drawRound begins with one of each situation, so that even a slow lock gets all answers. Further samples follow.
+func (r *run) drawRound(first bool) []situation {
+	groups := r.Clients / MinClients
+	if r.Serial {
+		groups = 1
 	}
-}
-
-// remark says what could not be tested.
-func (r *run) remark(q *Question, format string, arguments ...any) {
-	r.find(Answer{Question: q, Remark: fmt.Sprintf(format, arguments...)})
-}
-
-func (r *run) find(seen Answer) {
-	if r.ctx.Err() == nil {
-		r.found = append(r.found, seen)
+	round := slices.Concat(scriptedSituations(), r.randomSituations())
+	shuffle(r.draws, round)
+	var rest []situation
+	for i, s := range round {
+		round[i].essential = first
+		rest = append(rest, slices.Repeat([]situation{s}, max(0, s.samples*groups/8-1))...)
 	}
-}
-
-func (r *run) say(kind trace.Kind, format string, arguments ...any) {
-	if r.ctx.Err() == nil {
-		text := fmt.Sprintf(format, arguments...)
-		r.story = append(r.story, report.Line{Text: fmt.Sprintf("%8.3fs  %s", r.Log.Now().Seconds(), text), Event: r.Log.Say(kind, text)})
+	shuffle(r.draws, rest)
+	if r.Proxied {
+		rest = append(messageSituations(r.draws), rest...)
 	}
+	return append(round, rest...)
 }
 
 func shuffle[T any](d draw.Draws, items []T) {

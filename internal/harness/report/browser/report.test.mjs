@@ -256,3 +256,18 @@ test("the report of ten minutes with twenty clients has less than 20 MB, and ope
   await change(page, "#moment", () => page.keyboard.press("k"));
   assert.ok((await listed(page)).length > 0);
 });
+
+test("the answers of chaos try are a table, and a no leads to its place", async (t) => {
+  const driver = `held=false; while read -r line; do case $line in
+    *'"lock"'*) held=true;; *unlock*) held=false;; *use*) sleep 0.3;; esac; echo "{\\"held\\":$held}"; done`;
+  const file = join(folder, "try.html");
+  const env = { ...process.env, TMPDIR: folder };
+  assert.equal(spawnSync(process.env.CHAOS, ["try", "--html", file, "--", driver], { env }).status, 1);
+  const page = await open(t, file);
+  assert.equal(await page.locator("#answers tr").count(), 12);
+  const whole = await range(page);
+  await change(page, "#range", () => page.locator("#answers tr", { hasText: "exclusion" }).getByRole("button").click());
+  assert.ok((await range(page)).width < whole.width / 2);
+  assert.match(await page.locator('#events [aria-current="true"]').textContent(), /says that it holds the lock/);
+  await screenshot(page, "try");
+});

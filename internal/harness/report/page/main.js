@@ -1,6 +1,6 @@
 // The page: it opens a run, and connects the controls to its view.
 
-import { describeMoment, element, eventItems, explanationLines, MAX_LISTED, paragraphs } from "./panel.js";
+import { answerRows, describeMoment, element, eventItems, explanationLines, MAX_LISTED, paragraphs } from "./panel.js";
 import { Run } from "./run.js";
 import { Timeline } from "./timeline.js";
 import { seconds, View } from "./view.js";
@@ -28,6 +28,7 @@ class Display {
     byId("verdict").textContent = `${data.name}: ${data.verdict}`;
     byId("verdict").className = data.focus ? "failed" : data.verdict === "pass" ? "passed" : "";
     byId("paragraphs").replaceChildren(...paragraphs(data.paragraphs));
+    byId("answers").replaceChildren(...answerRows(data.answers, this.showEvidence));
     byId("explanation").replaceChildren(...explanationLines(data, this.select));
     byId("moment").replaceChildren(element("p", "remarks", "Click an event to see what was the case at that moment."));
     byId("lanes").style.height = `${this.timeline.lanes.height}px`;
@@ -67,6 +68,15 @@ class Display {
     byId("moment").replaceChildren(...moment);
     await this.update();
     byId("events").querySelector('[aria-current="true"]')?.scrollIntoView({ block: "nearest" });
+  };
+
+  /** @param {import("./run.js").Line[]} evidence */
+  showEvidence = (evidence) => {
+    const [first, last] = [evidence[0], evidence[evidence.length - 1]];
+    const margin = (last.at - first.at) / 8 + 1000;
+    this.view.show(first.at - margin, last.at + margin);
+    document.querySelector(`#explanation [data-event="${last.event}"]`)?.scrollIntoView({ block: "nearest" });
+    return this.select(last.event);
   };
 
   showViolation() {

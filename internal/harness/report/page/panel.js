@@ -70,6 +70,25 @@ export function explanationLines(data, select) {
 }
 
 /**
+ * @param {import("./run.js").Answer[]} answers
+ * @param {(evidence: import("./run.js").Line[]) => void} show
+ */
+export function answerRows(answers, show) {
+  return answers.map(({ name, question, word, samples, remark, evidence }) => {
+    const answer = element(evidence.length > 0 ? "button" : "span", { yes: "passed", no: "failed" }[word] ?? "", word);
+    if (evidence.length > 0) answer.onclick = () => show(evidence);
+    const text = element("td", "", question, element("div", "remarks", remark));
+    return element(
+      "tr",
+      "server",
+      element("th", "", name),
+      text,
+      element("td", "", answer, element("div", "remarks", samples)),
+    );
+  });
+}
+
+/**
  * Returns the items for the events around the selected one, or for the first ones.
  * @param {import("./run.js").RunEvent[]} events
  * @param {number} selected

@@ -2,6 +2,7 @@
 
 /**
  * @typedef {{ text: string, event: number, at: number, place: number, isViolation: boolean }} Line
+ * @typedef {{ name: string, question: string, word: string, samples: string, remark: string, evidence: Line[] }} Answer
  * @typedef {{ first: number, count: number, from: number, to: number, data: string }} ChunkData
  * @typedef {{ title: string, logarithmic: boolean, step: number, curves: { name: string, values: number[] }[] }} Chart
  */
@@ -11,6 +12,7 @@
  * @property {string} name
  * @property {string} verdict
  * @property {string[]} paragraphs
+ * @property {Answer[]} answers
  * @property {Line[]} explanation
  * @property {string} clock
  * @property {number} end

@@ -1,0 +1,270 @@
+package tryout
+
+import (
+	"fmt"
+	"time"
+
+	"lockd/sim/draw"
+)
+
+// mishap is what happens to the message that a trap has caught.
+type mishap struct {
+	name                      string
+	toServer, delivers, kills bool
+}
+
+var (
+	lateRequest = mishap{name: "is held up", toServer: true, delivers: true}
+	lostRequest = mishap{name: "is lost with its connection", toServer: true}
+	lateAnswer  = mishap{name: "is held up", delivers: true}
+	lostAnswer  = mishap{name: "is lost with its connection"}
+	fatalAnswer = mishap{name: "is never read", kills: true} // so the client dies just after a request has taken effect
+	allLosses   = []mishap{lostRequest, lostAnswer, fatalAnswer}
+)
+
+// operation is something that a victim does, whose messages are trapped.
+type operation struct {
+	name      string
+	losses    []mishap              // that are tried besides the delays
+	prepare   func(i *interception) // may be nil, as may the others
+	begin     func(i *interception) // after the trap is set
+	meanwhile func(i *interception) // after the trap has caught its message, and before the rival asks
+	alone     bool                  // no rival asks, whose unlock would wake the victim
+	renews    bool
+}
+
+var operations = []operation{
+	{name: "lock", losses: allLosses, begin: (*interception).victimAsks},
+	{name: "lock while that is taken", losses: allLosses, prepare: (*interception).thirdHolds, begin: (*interception).victimAsks,
+		meanwhile: (*interception).thirdUnlocks, alone: true},
+	{name: "lock after a wait", losses: allLosses, prepare: (*interception).victimWaits, begin: (*interception).thirdUnlocks},
+	{name: "lock after the holder's death", losses: []mishap{fatalAnswer}, prepare: (*interception).thirdDies,
+		begin: (*interception).victimAsks},
+	{name: "renewal", losses: allLosses, prepare: (*interception).victimHolds, renews: true},
+	{name: "last renewal", prepare: (*interception).victimHolds,
+		meanwhile: (*interception).victimUnlocks, renews: true},
+	{name: "unlock", losses: allLosses, prepare: (*interception).victimHolds, begin: (*interception).victimUnlocks},
+}
+
+// maxMessages is how many messages of an operation are trapped in each direction.
+const maxMessages = 12
+
+// messageSituations holds up the first request and the first answer of each operation. If there is such a message, the
+// sequels try the other mishaps on it, and hold up the next one.
+func messageSituations(d draw.Draws) (situations []situation) {
+	for _, op := range operations {
+		for _, m := range []mishap{lateRequest, lateAnswer} {
+			situations = append(situations, interception{op: op, mishap: m, number: 1}.situation())
+		}
+	}
+	for _, f := range linkFaults[1:] {
+		play := func(g *group, victim, rival, _ *client) { g.cutOff(victim, rival, f) }
+		situations = append(situations, situation{name: "a holder " + f.name, play: play})
+	}
+	shuffle(d, situations)
+	return situations
+}
+
+func (i interception) followUps() (situations []situation) {
+	if !i.mishap.delivers {
+		return nil
+	}
+	for _, m := range i.op.losses {
+		if m.toServer == i.mishap.toServer {
+			situations = append(situations, interception{op: i.op, mishap: m, number: i.number}.situation())
+		}
+	}
+	if i.number++; i.number <= maxMessages {
+		situations = append(situations, i.situation())
+	}
+	return situations
+}
+
+// interception is a situation in which one message meets a mishap.
+type interception struct {
+	*group
+	op                   operation
+	mishap               mishap
+	number               int
+	victim, rival, third *client
+}
+
+func (i interception) message() string {
+	kind := map[bool]string{true: "request", false: "answer"}[i.mishap.toServer]
+	return fmt.Sprintf("%s %d of its %s", kind, i.number, i.op.name)
+}
+
+func (i interception) situation() situation {
+	return situation{name: "a client's " + i.message() + " " + i.mishap.name, play: func(g *group, victim, rival, third *client) {
+		played := i
+		played.group, played.victim, played.rival, played.third = g, victim, rival, third
+		played.play()
+	}}
+}
+
+func (i *interception) play() {
+	if i.expose(network); i.mishap.kills {
+		i.expose(crash)
+	}
+	link := i.victim.link
+	if !i.connect(i.victim) {
+		return
+	}
+	i.do(i.op.prepare)
+	i.victim.excused = true // so it does not check its lock, which would spring the trap
+	link.setTrap(i.mishap.toServer, i.number)
+	i.do(i.op.begin)
+	i.watch(i.window(), func() bool { return link.hasCaught(false) || !i.op.renews && i.victim.abandon == nil })
+	if !link.hasCaught(true) {
+		i.drain()
+		i.victim.excused = false
+		return
+	}
+	i.sequels = i.followUps()
+	i.strike(link)
+	i.recover(i.victim, i.rival, i.op.renews && !i.mishap.delivers)
+}
+
+// window is how long an operation may take to send its message. A waiter sends the first ones at once.
+func (i *interception) window() time.Duration {
+	if i.op.alone {
+		return i.TTL / 5
+	}
+	return i.TTL
+}
+
+// strike keeps the message until the rival has the lock, if it can get it. The rival then has a waiter behind it.
+func (i *interception) strike(link *link) {
+	i.victim.hit()
+	end := map[bool]string{true: "has its message delivered", false: "loses that connection"}[i.mishap.delivers]
+	open := i.during(i.victim, fmt.Sprintf("waits: %s is held up", i.message()), end, func() { link.openTrap(i.mishap.delivers) })
+	if i.mishap.kills {
+		i.crash(i.victim)
+	}
+	i.do(i.op.meanwhile)
+	if i.op.alone {
+		i.watch(i.workTime(), nil)
+		open()
+		return
+	}
+	i.request(i.rival)
+	i.watch(map[bool]time.Duration{true: i.longTime(), false: i.workTime()}[i.mishap.delivers], i.rival.hasAnswered)
+	open()
+	if i.watch(i.TTL*3/2, i.rival.hasAnswered) && i.third.isIdle() {
+		i.request(i.third)
+	}
+	i.watch(i.TTL/5, nil)
+}
+
+func (i *interception) do(step func(*interception)) {
+	if step != nil && i.ctx.Err() == nil {
+		step(i)
+	}
+}
+
+func (i *interception) victimAsks()   { i.request(i.victim) }
+func (i *interception) victimHolds()  { i.acquire(i.victim) }
+func (i *interception) thirdHolds()   { i.acquire(i.third) }
+func (i *interception) thirdUnlocks() { i.third.until = 0 }
+func (i *interception) victimUnlocks() {
+	if i.victim.holding != nil && i.victim.abandon == nil {
+		i.release(i.victim)
+	}
+}
+
+func (i *interception) victimWaits() {
+	i.acquire(i.third)
+	i.request(i.victim)
+	i.watch(i.workTime(), nil)
+}
+
+func (i *interception) thirdDies() {
+	i.acquire(i.third)
+	i.crash(i.third)
+	i.ifStuck = Answer{Question: crash, Remark: noExpiry}
+	i.watch(i.TTL*6/5, nil)
+}
+
+// acquire gives a client the free lock.
+func (g *group) acquire(c *client) {
+	g.request(c)
+	g.await(c.hasAnswered)
+}
+
+func (g *group) useOnce(c *client) {
+	g.acquire(c)
+	g.drain()
+}
+
+// connect lets a client use the lock once, so that it has its connections. It reports whether those have a proxy.
+func (g *group) connect(c *client) bool {
+	g.useOnce(c)
+	g.lock.story = story{}
+	if !c.link.isUsed() {
+		g.remark(network, bypassed)
+	}
+	return c.link.isUsed() && g.ctx.Err() == nil
+}
+
+// recover checks that the victim of a fault can use the lock again, and leaves it free. If the fault has hit its
+// renewals, it must also keep the lock.
+func (g *group) recover(victim, rival *client, hitRenewals bool) {
+	g.drain()
+	if hitRenewals && g.renews && victim.process != nil {
+		g.watch(g.TTL, nil) // sessions that have barely survived the fault may still end
+		victim.excused = false
+		g.acquire(victim)
+		g.request(rival)
+		g.watch(g.TTL*5/4, nil)
+		g.drain()
+	}
+	g.useOnce(victim)
+	g.useOnce(rival)
+	g.survived(1)
+}
+
+// linkFault is a fault of all connections of a client.
+type linkFault struct {
+	name   string
+	state  linkState
+	resets bool
+	delay  time.Duration // of answers, in hundredths of the TTL
+}
+
+var linkFaults = []linkFault{
+	{name: "gets its answers late", delay: 2},
+	{name: "is cut off", state: linkState{blocksRequests: true, blocksAnswers: true}},
+	{name: "gets no answers", state: linkState{blocksAnswers: true}},
+	{name: "gets late answers, and can't send", state: linkState{blocksRequests: true}, delay: 30},
+	{name: "loses its connections", resets: true},
+	{name: "loses its connections, and can't make new ones", state: linkState{refuses: true}, resets: true},
+}
+
+func (g *group) impair(c *client, f linkFault) (heal func()) {
+	link := c.link
+	f.state.delay = f.delay * g.TTL / 100
+	if link.set(f.state); f.resets && c.process != nil {
+		c.resetConnections()
+	}
+	return g.during(c, f.name, "has a good network again", link.restore)
+}
+
+// cutOff breaks a holder's link until the rival has the lock, and the holder has had time to answer.
+func (g *group) cutOff(victim, rival *client, f linkFault) {
+	if g.expose(network); !g.connect(victim) {
+		return
+	}
+	g.acquire(victim)
+	victim.hit()
+	victim.link.set(linkState{delay: f.delay * g.TTL / 100})
+	if g.renews {
+		g.watch(g.draws.Between(g.TTL/3, g.TTL), nil)
+	}
+	heal := g.impair(victim, f)
+	g.request(rival)
+	g.watch(g.longTime(), rival.hasAnswered)
+	g.watch(g.workTime(), nil)
+	heal()
+	g.watch(g.workTime(), nil)
+	g.recover(victim, rival, true)
+}

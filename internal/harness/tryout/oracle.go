@@ -1,0 +1,271 @@
+package tryout
+
+import (
+	"fmt"
+	"time"
+
+	"lockd/internal/harness/driver"
+	"lockd/internal/harness/trace"
+)
+
+// oracle judges situations whose course is not known beforehand. It keeps asking the holders whether they hold the
+// lock, and convicts a lock only on their answers:
+//
+//   - Two holders. A was granted the lock, then B was asked and said yes, and then A was asked and said yes. A grant
+//     alone proves nothing, because it may have been on its way for longer than its lease.
+//   - A lost lock. A holder that no fault has hit says no.
+//   - A wrong token. A holder is asked after a token at least as high as its own was granted, and says yes.
+//
+// No delay of a client or of a message can make a sound lease break these rules.
+type oracle struct {
+	blames     *Question            // the question about the situation's faults
+	work       func() time.Duration // draws how long a new holder keeps the lock; nil: until it is told
+	convicted  bool                 // what follows a violation says nothing new
+	tokensFall bool                 // so they say nothing about holders
+	progress   time.Duration        // when the last lock or unlock was answered
+}
+
+// claims is what the oracle knows about a client's grant.
+type claims struct {
+	waited, until time.Duration // for the grant, and when its work ends
+	checked       time.Duration // when it was last asked
+	claimed, lost bool          // it has said yes, and no
+	overdue       bool          // it unlocks, and its lease may be over
+	known, asked  objections    // now, and when it was last asked
+}
+
+// objections are reasons why a client can't hold the lock any more.
+type objections struct {
+	rival  *client // has said that it holds the lock
+	higher uint64  // a token that was granted to another request
+}
+
+// tick is how often watch looks at the clock.
+const tick = 10 * time.Millisecond
+
+// watch serves and judges the holders until done returns true, and reports whether that was within the limit.
+func (g *group) watch(limit time.Duration, done func() bool) bool {
+	for end := g.now() + limit; g.ctx.Err() == nil; {
+		if done != nil && done() {
+			return true
+		}
+		if g.now() >= end {
+			break
+		}
+		for _, c := range g.clients {
+			if c.holding != nil && c.abandon == nil {
+				g.attend(c)
+			}
+		}
+		select {
+		case r := <-g.replies:
+			g.take(r)
+		case <-time.After(tick):
+		case <-g.ctx.Done():
+		}
+	}
+	return false
+}
+
+// attend lets a holder check its lock, or unlock it. One that a fault has hit is asked only when its answer matters,
+// because the check may hang, or let the library catch up.
+func (g *group) attend(c *client) {
+	now, disputed := g.now(), c.known != c.asked && !g.convicted
+	switch {
+	case c.lost && now >= c.until, c.claimed && c.checked >= c.until && !disputed:
+		g.release(c)
+	case c.lost:
+	case !c.claimed || disputed || now >= c.until || !c.excused && now-c.checked >= g.TTL/30:
+		c.checked, c.asked = now, c.known
+		g.ask(c, driver.Held)
+	}
+}
+
+// release lets a holder unlock, and does not wait for that.
+func (g *group) release(c *client) {
+	c.overdue = c.excused || g.heldFor(c) >= g.margin()
+	g.endWork(c)
+	g.ask(c, driver.Unlock)
+}
+
+func (g *group) take(r reply) {
+	c := r.from
+	c.abandon = nil
+	g.sayError(c, c.op, r.Answer)
+	switch {
+	case r.err != nil && c.wasHit && !c.Running(): // to exit is a safe way to lose a lock
+		g.say(c, trace.Client, "exits")
+		g.kill(c)
+	case r.err != nil:
+		g.abort(r.err)
+	case c.op == "lock":
+		g.progress = r.at
+		g.takeGrant(r)
+	case c.op == driver.Unlock.Op:
+		if g.progress = r.at; c.overdue {
+			c.overdue, c.lock.lateUnlock = false, r.at
+		}
+	case r.IsHeld():
+		g.takeClaim(c, r)
+	default:
+		g.takeLoss(c, r)
+	}
+}
+
+func (g *group) takeGrant(r reply) {
+	c, l := r.from, r.from.lock
+	g.say(c, trace.Lock, "is granted %s", g.noteGrant(r))
+	if g.work != nil {
+		c.until = r.at + g.work()
+	}
+	if c.token <= l.highest {
+		c.known.higher = l.highest
+	}
+	l.highest = max(l.highest, c.token)
+	for _, other := range g.rivals(c) {
+		if other.token <= c.token {
+			other.known.higher = c.token
+		}
+	}
+}
+
+// rivals returns the other holders of a client's lock that have not said no.
+func (g *group) rivals(c *client) (rivals []*client) {
+	for _, other := range g.clients {
+		if other != c && other.lock == c.lock && other.holding != nil && !other.lost {
+			rivals = append(rivals, other)
+		}
+	}
+	return rivals
+}
+
+func (g *group) takeClaim(c *client, r reply) {
+	rivals := g.rivals(c)
+	isNews := !c.claimed || c.asked.higher != 0 && !g.tokensFall
+	for _, other := range rivals {
+		if other.holding.From <= r.asked && other.known.rival == nil {
+			other.known.rival, isNews = c, true
+		}
+	}
+	if (isNews || c.asked.rival != nil) && !g.convicted {
+		g.sayBelief(c, r.Answer)
+	}
+	if !c.claimed && g.blames == exclusion {
+		g.judge(exclusion, true, "")
+	}
+	c.claimed = true
+	switch {
+	case g.convicted:
+	case c.asked.rival != nil:
+		g.convictOfTwoHolders(c, c.asked.rival)
+	case c.asked.higher != 0 && len(rivals) == 0 && !g.tokensFall: // with rivals, their answers decide
+		g.tell(c.lock, trace.Note, fmt.Sprintf("token %d was granted before that", c.asked.higher))
+		if g.tokensFall = !c.excused && r.at-c.holding.From < g.margin(); g.tokensFall {
+			g.report(c.lock.no(tokens, fallingToken))
+		} else {
+			g.convictOfLoss(c, outranked)
+		}
+	}
+}
+
+func (g *group) convictOfTwoHolders(c, rival *client) {
+	g.find(c.lock.no(unguarded, lostUpdate))
+	earlier, later := c, rival
+	if rival.holding != nil && rival.lock == c.lock && rival.holding.From < c.holding.From {
+		earlier, later = rival, c
+	}
+	if !earlier.excused && !later.excused && g.heldFor(earlier) >= g.TTL*2/3 {
+		g.convict(c, renewal, notRenewed)
+	} else {
+		g.convictOfLoss(earlier, g.blames.twoHolders)
+	}
+}
+
+// convictOfLoss blames the situation's faults for a lock that a client has lost, unless a late unlock explains that.
+func (g *group) convictOfLoss(c *client, remark string) {
+	if g.heldFor(c) < g.margin() && g.followsLateUnlock(c) {
+		g.convict(c, lateUnlock, releasedByName)
+	} else {
+		g.convict(c, g.blames, remark)
+	}
+}
+
+func (g *group) takeLoss(c *client, r reply) {
+	g.sayBelief(c, r.Answer)
+	c.lost = true
+	rivals := g.rivals(c)
+	robbed := g.blames != exclusion && (len(rivals) > 0 || c.known != objections{}) || g.followsLateUnlock(c)
+	switch {
+	case c.excused || r.Error != "" && len(rivals) == 0: // a check may fail for reasons of its own
+	case r.at-c.holding.From >= g.margin():
+		g.convict(c, renewal, notRenewed)
+	case !c.claimed && c.waited >= g.margin() && !robbed:
+		g.convict(c, renewal, lostOnArrival)
+	default:
+		g.convictOfLoss(c, g.blames.twoHolders)
+	}
+}
+
+// followsLateUnlock reports whether a former holder's unlock may have arrived around a client's grant, or since.
+func (g *group) followsLateUnlock(c *client) bool {
+	return c.lock.lateUnlock > 0 && c.lock.lateUnlock > c.holding.From-g.workTime() || g.first(func(other *client) bool { return other.overdue && other.lock == c.lock }) != nil
+}
+
+func (g *group) convict(c *client, q *Question, remark string) {
+	if !g.convicted {
+		g.report(c.lock.no(q, remark))
+	}
+	g.convicted = true
+}
+
+func (g *group) report(seen Answer) {
+	if g.blames == exclusion && seen.Question == exclusion {
+		g.find(seen)
+	} else if g.ctx.Err() == nil {
+		g.foundUnderFaults = append(g.foundUnderFaults, seen)
+	}
+}
+
+// survived counts the faults after which the lock was safe, and served all clients.
+func (g *group) survived(faults int) {
+	if !g.convicted {
+		g.report(Answer{Question: g.blames, Yes: faults})
+	}
+}
+
+// await watches until done returns true, and ends the situation if no client is served for too long before that.
+func (g *group) await(done func() bool) {
+	for g.progress = g.now(); !g.watch(g.progress+g.patience()-g.now(), done) && g.ctx.Err() == nil; {
+		if g.now() < g.progress+g.patience() {
+			continue
+		}
+		if c := g.first(func(c *client) bool { return c.abandon != nil && c.waiting == nil }); c != nil {
+			g.stuck(c, fmt.Sprintf("has not answered %q within %v", c.op, g.patience()))
+		} else if c := g.waiter(); c != nil {
+			g.starved(c)
+		}
+		g.progress = g.now() // nobody waits for anything, so this process has stood still
+	}
+}
+
+// drain serves all holders and waiters. Each works for long enough that a second holder would meet it.
+func (g *group) drain() {
+	g.work = g.workTime
+	for _, c := range g.clients {
+		c.until = min(c.until, g.now())
+	}
+	g.await(func() bool { return g.first(func(c *client) bool { return !c.isIdle() }) == nil })
+	g.work = nil
+}
+
+func (c *client) isIdle() bool { return c.abandon == nil && c.holding == nil }
+
+// hasAnswered reports whether a client has been granted its lock and has checked it, or has exited.
+func (c *client) hasAnswered() bool {
+	return c.process == nil || c.holding != nil && (c.claimed || c.lost)
+}
+
+// hit exposes a client to a fault.
+func (c *client) hit() {
+	c.wasHit, c.excused, c.overdue = true, true, c.abandon != nil && c.op == driver.Unlock.Op
+}

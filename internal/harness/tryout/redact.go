@@ -1,0 +1,58 @@
+package tryout
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Redactor hides the passwords of URLs and connection strings. Its zero value knows them only by their place there.
+type Redactor struct{ known []string }
+
+// The last group of each pattern is a password. That of a URL ends at the last @, because people don't escape it.
+var passwordPatterns = []*regexp.Regexp{
+	regexp.MustCompile(`(://[^\s:/]*:)((?:[^\s:]|:[^\s/]|:/[^\s/])*)@`),
+	regexp.MustCompile(`(://)([^\s:/@]+)@`), // without a colon, Redis and NATS take the user for the password
+	regexp.MustCompile(`(\w:)([^\s/]\S*)@(?:tcp|unix)\(`),
+	regexp.MustCompile(`(?i)(passw(?:or)?d=['"]?)([^\s&;,'"]+)`),
+}
+
+const (
+	hidden = "xxxxx"
+	// A shorter password is hidden only in its URL, because it would match in any text.
+	minKnownLength = 4
+)
+
+// NewRedactor returns a Redactor that also hides the passwords in these texts wherever else they appear, as a library
+// may print them: by themselves, unescaped, or in a JSON string.
+func NewRedactor(texts ...string) Redactor {
+	var known []string
+	for _, text := range texts {
+		for _, pattern := range slices.Delete(slices.Clone(passwordPatterns), 1, 2) { // most such users are just users
+			for _, match := range pattern.FindAllStringSubmatch(text, -1) {
+				unescaped, _ := url.PathUnescape(match[2]) // empty if it has no valid escapes
+				quoted, _ := json.Marshal(cmp.Or(unescaped, match[2]))
+				known = append(known, match[2], unescaped, strings.Trim(string(quoted), `"`))
+			}
+		}
+	}
+	slices.SortFunc(known, func(a, b string) int { return len(b) - len(a) })
+	return Redactor{slices.DeleteFunc(known, func(password string) bool { return len(password) < minKnownLength })}
+}
+
+// Redact returns a text without passwords.
+func (r Redactor) Redact(text string) string {
+	for _, password := range r.known {
+		text = strings.ReplaceAll(text, password, hidden)
+	}
+	for _, pattern := range passwordPatterns {
+		text = pattern.ReplaceAllStringFunc(text, func(found string) string {
+			at := pattern.FindStringSubmatchIndex(found)
+			return found[:at[4]] + hidden + found[at[5]:]
+		})
+	}
+	return text
+}

@@ -1,0 +1,32 @@
+package tryout
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestPasswordsAreHiddenByTheirPlace(t *testing.T) {
+	for text, want := range map[string]string{
+		"redis://ci:pw@host:6379/0":               "redis://ci:xxxxx@host:6379/0",
+		"redis://:p@ss/w:rd@host":                 "redis://:xxxxx@host",
+		"amqp://me@org:pw@a,amqp://you:other@b":   "amqp://xxxxx@org:xxxxx@a,amqp://you:xxxxx@b",
+		"nats://token@host":                       "nats://xxxxx@host",
+		"root:pw@tcp(host:3306)/db":               "root:xxxxx@tcp(host:3306)/db",
+		"postgres://host/db?password=pw&ssl=true": "postgres://host/db?password=xxxxx&ssl=true",
+		"PGPASSWORD='pw' psql":                    "PGPASSWORD='xxxxx' psql",
+		"http://host:80/a mail@example.com":       "http://host:80/a mail@example.com",
+	} {
+		require.Equal(t, want, Redactor{}.Redact(text))
+	}
+}
+
+func TestAKnownPasswordIsHiddenInEachForm(t *testing.T) {
+	r := NewRedactor("./driver", "URL=redis://ci:se%22cret@host", "postgres://postgres@host", "redis://:a@host")
+	require.Equal(t, `xxxxx, xxxxx, "xxxxx", postgres, a`, r.Redact(`se%22cret, se"cret, "se\"cret", postgres, a`))
+}
+
+func TestOnlyWholeAddressesAreReplaced(t *testing.T) {
+	require.Equal(t, []string{"redis://u:p@one/0,two", "db:63790 mydb:6379", "URL=one"}, replaceAddresses(
+		[]string{"redis://u:p@db:6379/0,[::1]:80", "db:63790 mydb:6379", "URL=db:6379"}, map[string]string{"db:6379": "one", "[::1]:80": "two"}))
+}
