@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"maps"
+	"os"
 	"slices"
 	"time"
 
@@ -19,8 +20,12 @@ func init() {
 	}
 	clienthook.WithRegistration = func(options any, register func(any)) any {
 		return Option(func(s *settings) {
+			owner := s.owner
 			for _, option := range options.([]Option) {
 				option(s)
+			}
+			if owner != clienthook.DefaultOwner(os.Args[0]) {
+				s.owner = owner // an earlier option of the program
 			}
 			s.register = register
 		})

@@ -21,7 +21,7 @@ type aim struct {
 	victim, successor *Copy
 	moment            string
 	held              []*request      // by the victim
-	loss              <-chan struct{} // closed when it loses one of them
+	loss              <-chan struct{} // closed when it loses or unlocks one of them
 
 	caught, overtaken, over chan struct{}
 }

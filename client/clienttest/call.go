@@ -36,7 +36,7 @@ func (c *Copy) call(ctx context.Context, what string, operation func(context.Con
 		time.Sleep(c.latency()) // a loop that ignores this error must not stop virtual time
 		return err
 	}
-	err := c.roundTrip(ctx, what, c.run.inTurn(operation))
+	err := c.roundTrip(ctx, what, c.inTurn(operation))
 	if c.givesUp(ctx) {
 		return ctx.Err()
 	}
@@ -57,9 +57,12 @@ func (c *Copy) refusal(ctx context.Context, what string) error {
 	return ctx.Err()
 }
 
-func (r *Run) inTurn(operation func(context.Context) error) func(context.Context) error {
+func (c *Copy) inTurn(operation func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
-		defer r.resource.take()()
+		defer c.run.resource.take()()
+		if c.hasExited() {
+			return errExited
+		}
 		return operation(ctx)
 	}
 }

@@ -26,7 +26,7 @@ type Copy struct {
 	pausedBy    *aim
 	clients     []*client.Client
 	connections []*connection
-	loss        chan struct{} // closed and replaced when it loses a lock
+	loss        chan struct{} // closed and replaced when it loses a lock, or gives one back
 }
 
 func (c *Copy) name() string { return fmt.Sprint("c", c.Number) }
@@ -51,6 +51,12 @@ func (c *Copy) currentClients() []*client.Client {
 	c.run.mutex.Lock()
 	defer c.run.mutex.Unlock()
 	return c.clients
+}
+
+// noteLoss needs the run's mutex.
+func (c *Copy) noteLoss() {
+	close(c.loss)
+	c.loss = make(chan struct{})
 }
 
 func (c *Copy) nextLoss() <-chan struct{} {

@@ -10,12 +10,16 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"time"
+
+	"lockd/internal/harness/bubble"
 )
 
-// RoundTripper returns a transport for the program's http.Client. Each request is a Call of handler, whatever its host.
-// The handler gets the whole body and none of the context's values, and its whole response is returned at once.
+// RoundTripper returns a transport for the program's http.Client. Each request is a call of handler, whatever its host.
+// Unlike the operations of Call, handlers run concurrently. One gets the whole body and none of the context's values,
+// and writes to an httptest.ResponseRecorder. If it panics with http.ErrAbortHandler, the request fails.
 //
-// As on a real network, a request fails as soon as its context ends, and may still arrive afterwards.
+// As on a real network, a request fails as soon as its context ends, and may still arrive afterwards. The handler's
+// context ends a little later.
 func (c *Copy) RoundTripper(handler http.Handler) http.RoundTripper {
 	c.run.expectsCalls.Store(true)
 	return roundTripper{c, handler}
@@ -36,16 +40,31 @@ func (t roundTripper) RoundTrip(sent *http.Request) (*http.Response, error) {
 		time.Sleep(c.latency()) // a loop that ignores this error must not stop virtual time
 		return nil, err
 	}
-	serve := c.run.inTurn(func(context.Context) error {
-		t.handler.ServeHTTP(recorder, received)
-		return nil
-	})
+	serve := func(context.Context) error { return t.serve(sent.Context(), recorder, received) }
 	if _, err := c.callAndAbandon(sent.Context(), what, serve, func() {}); err != nil {
 		return nil, err
 	}
 	response := recorder.Result()
 	response.Request = sent
 	return response, nil
+}
+
+func (t roundTripper) serve(caller context.Context, w http.ResponseWriter, r *http.Request) (err error) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	defer context.AfterFunc(caller, func() {
+		bubble.Sleep(ctx, time.Second)
+		cancel()
+	})()
+	defer func() {
+		if cause := recover(); cause == http.ErrAbortHandler {
+			err = io.ErrUnexpectedEOF
+		} else if cause != nil {
+			panic(cause)
+		}
+	}()
+	t.handler.ServeHTTP(w, r.WithContext(ctx))
+	return nil
 }
 
 // asReceived returns a request as a server would see it.

@@ -74,26 +74,23 @@ func (c *Copy) start(program func(context.Context, *Copy), options []client.Opti
 func (c *Copy) runProgram(machine context.Context, program func(context.Context, *Copy)) (down time.Duration, restarts bool) {
 	ctx, cancel := context.WithCancel(machine)
 	select {
-	case <-c.background(func() { c.run.labelGoroutines(c.label); program(ctx, c) }):
 	case down = <-c.crashed:
-		cancel()
-		c.closeClients()
-		return down, true
-	}
-	switch {
-	case machine.Err() != nil || c.hasFinished():
-		context.AfterFunc(machine, cancel) // goroutines of a finished copy run until it is stopped
-		return 0, false
-	case !c.run.crashes:
-		c.run.fail("return", c.name()+" has returned before its context ended, and has not called Finish. If its "+
-			"process would be restarted, use the option Crashes")
-	default:
+	case <-c.background(func() { c.run.labelGoroutines(c.label); program(ctx, c) }):
+		if machine.Err() != nil || c.hasFinished() {
+			context.AfterFunc(machine, cancel) // goroutines of a finished copy run until it is stopped
+			return 0, false
+		}
+		if !c.run.crashes {
+			c.run.fail("return", c.name()+" has returned before its context ended, and has not called Finish. If its "+
+				"process would be restarted, use the option Crashes")
+		}
 		c.run.story.highlight("%s returns, and its process exits", c.name())
-		c.closeClients()
 		c.exit()
+		down = restartDelay
 	}
-	cancel()
-	return restartDelay, true
+	cancel() // first, or a loop of the program would spin on a closed client
+	c.closeClients()
+	return down, true
 }
 
 // background calls f in a goroutine that has to end before the machine has stopped.

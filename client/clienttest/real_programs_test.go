@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -27,7 +28,7 @@ var realPrograms = map[string]struct {
 	finding string
 }{
 	"an HTTP server without a guard": {httpCounter, "updates were lost"},
-	"a flag that a crash leaves set": {migration, `(?s)c\d crashes .*starts again.*the migration is blocked`},
+	"a flag that a crash leaves set": {migration, "the migration is blocked"},
 }
 
 func TestWrongRealProgramsAreFound(t *testing.T) {
@@ -36,6 +37,11 @@ func TestWrongRealProgramsAreFound(t *testing.T) {
 		failure := clienttest.Search(t, func(t *clienttest.Run) { program.test(t, false) }, clienttest.Crashes())
 		require.Regexp(t, program.finding, failure, name)
 	}
+}
+
+func TestOnlyACrashLeavesTheFlagSet(t *testing.T) {
+	t.Parallel()
+	require.Empty(t, clienttest.Search(t, func(t *clienttest.Run) { migration(t, false) }, clienttest.Seeds(4)))
 }
 
 func TestRightRealProgramsPass(t *testing.T) {
@@ -59,7 +65,14 @@ func TestUnguardedProgramsPassWithShortPauses(t *testing.T) {
 // httpCounter is a program with its own clients of lockd and of HTTP.
 func httpCounter(t *clienttest.Run, right bool) {
 	guard, count, added := fence.New(), 0, 0
+	var mutex sync.Mutex
 	server := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == "WATCH" {
+			<-r.Context().Done()
+			panic(http.ErrAbortHandler)
+		}
+		mutex.Lock()
+		defer mutex.Unlock()
 		require.Zero(t, client.Token(r.Context()), "a context does not cross the network")
 		token, _ := strconv.ParseUint(r.URL.Query().Get("token"), 10, 64)
 		if right && guard.Do(r.Context(), r.URL.Path, fence.Token(token), func() error { return nil }) != nil {
@@ -77,6 +90,7 @@ func httpCounter(t *clienttest.Run, right bool) {
 		locks, err := client.New(t.Endpoints(), c.Dialer())
 		require.NoError(t, err)
 		web := &http.Client{Transport: c.RoundTripper(server), Timeout: 20 * time.Second}
+		go fetch(ctx, web, "WATCH", "") // a long poll holds nobody up
 		repeat(ctx, c, func() error {
 			return locks.Do(ctx, "counter", func(ctx context.Context) error {
 				next, err := fetch(ctx, web, http.MethodGet, "")
@@ -114,10 +128,13 @@ func migration(t *clienttest.Run, right bool) {
 	t.Copies(3, func(ctx context.Context, c *clienttest.Copy) {
 		migrate := func(ctx context.Context) error {
 			var skips bool
-			if err := checkingContext(ctx, c, nil, func() { skips, running = running && !right, true }); err != nil || skips {
+			if err := checkingContext(ctx, c, nil, func() { skips = running && !right }); err != nil || skips {
 				return err
 			}
 			defer unchecked(ctx, c, nil, func() { running = false })
+			if err := checkingContext(ctx, c, nil, func() { running = true }); err != nil {
+				return err
+			}
 			for next := 1; next <= last; next++ {
 				if err := checkingContext(ctx, c, nil, func() { version = max(version, next) }); err != nil {
 					return err
@@ -139,6 +156,11 @@ func TestProgramsThatReturnOrCrashStartAgainAndTheirRemainsDoNothing(t *testing.
 	var returns, crashes atomic.Int64
 	clienttest.Simulate(t, func(t *clienttest.Run) {
 		t.Copies(2, func(ctx context.Context, c *clienttest.Copy) {
+			go func() {
+				for ctx.Err() == nil {
+					_ = c.Do(ctx, "other", func(ctx context.Context) error { return busy(ctx, c) })
+				}
+			}()
 			err := c.Do(ctx, "leader", func(ctx context.Context) error {
 				repeat(ctx, c, func() error { return busy(ctx, c) })
 				return ctx.Err()

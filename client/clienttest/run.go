@@ -28,6 +28,7 @@ type Run struct {
 	cluster  *Cluster
 	resource turn // taken during a Call
 	objects  objects
+	servers  sync.Map // the turn of the writers of each *sql.DB
 	hash     draw.Digest
 	changed  chan struct{} // signals that a copy has made progress
 

@@ -17,17 +17,20 @@ import (
 // beginning and the commit of each transaction, is a Call that runs on server. If the copy crashes, its transactions
 // are rolled back. As on a real network, a statement fails as soon as its context ends, and may still arrive later.
 //
-// The test opens server, usually SQLite, in the body of Simulate. Virtual time can't pass while a statement waits for a
-// lock inside a database, so call server.SetMaxOpenConns(1) if the program has transactions: they then take turns.
-// Only a transaction keeps a connection of server, so other state of a session may not last.
+// The test opens server in the body of Simulate, usually on a file of SQLite. Virtual time can't pass while a statement
+// waits inside a database, so transactions and writes take turns, and only a SELECT runs beside them. For the same
+// reason, two goroutines must not use one sql.Tx at once. Only a transaction keeps a connection of server, so other
+// state of a session may not last. A statement is prepared when it runs, and has one result set.
 func (c *Copy) Connector(server *sql.DB) driver.Connector {
 	c.run.expectsCalls.Store(true)
-	return connector{c, server}
+	writing, _ := c.run.servers.LoadOrStore(server, make(turn, 1))
+	return connector{c, server, writing.(turn)}
 }
 
 type connector struct {
-	from   *Copy
-	server *sql.DB
+	from    *Copy
+	server  *sql.DB
+	writing turn // of the server
 }
 
 func (c connector) Driver() driver.Driver { return c.server.Driver() }
@@ -50,8 +53,9 @@ type connection struct {
 	mutex   sync.Mutex // guards running, and the other fields while that is false
 	running bool       // a statement is on its way, and ends the session if the connection breaks meanwhile
 	session *sql.Conn  // during a statement or a transaction
-	tx      *sql.Tx    // nil if the transaction has begun with a statement
-	begun   bool
+	endTurn func()     // nil for a SELECT
+	tx      *sql.Tx
+	begun   bool // a statement has begun a transaction
 }
 
 // executor is a *sql.Conn or a *sql.Tx.
@@ -60,10 +64,12 @@ type executor interface {
 	QueryContext(context.Context, string, ...any) (*sql.Rows, error)
 }
 
-// Statements with which a program begins and ends a transaction by itself.
+// These tell what a statement does, because a program may begin and end a transaction by itself.
 var (
-	beginning = regexp.MustCompile(`(?i)^\s*(BEGIN|START\s+TRANSACTION)\b[^;]*;?\s*$`)
-	ending    = regexp.MustCompile(`(?i)^\s*(COMMIT|END|ROLLBACK)(\s+(TRANSACTION|WORK))?\s*;?\s*$`)
+	comment   = regexp.MustCompile(`(?s)/\*.*?\*/|--[^\n]*`)
+	reading   = regexp.MustCompile(`(?i)^\s*(SELECT\b|$)`)
+	beginning = regexp.MustCompile(`(?i)^\s*(BEGIN|START\s+TRANSACTION)\b`)
+	ending    = regexp.MustCompile(`(?i)(^|;)\s*(COMMIT|END|ROLLBACK)(\s+(TRANSACTION|WORK))?[\s;]*$`)
 )
 
 func (s *connection) call(ctx context.Context, statement string, do func(context.Context, executor) error) error {
@@ -87,21 +93,34 @@ func (s *connection) call(ctx context.Context, statement string, do func(context
 	return err
 }
 
-func (s *connection) serve(ctx context.Context, statement string, do func(context.Context, executor) error) (err error) {
-	if s.session == nil {
-		if s.session, err = s.server.Conn(ctx); err != nil {
-			return err
+func (s *connection) serve(ctx context.Context, statement string, do func(context.Context, executor) error) error {
+	statement = comment.ReplaceAllString(statement, "")
+	err := s.beginSession(ctx, !reading.MatchString(statement))
+	if err == nil && s.tx != nil {
+		err = do(ctx, s.tx)
+	} else if err == nil {
+		if err = do(ctx, s.session); err == nil && s.tx == nil {
+			s.begun = (s.begun || beginning.MatchString(statement)) && !ending.MatchString(statement)
 		}
 	}
-	var target executor = s.session
-	if s.tx != nil {
-		target = s.tx
-	}
-	if err = do(ctx, target); err == nil {
-		s.begun = beginning.MatchString(statement) || s.begun && !ending.MatchString(statement)
-	}
-	if !s.begun {
+	if !s.begun && s.tx == nil {
 		s.endSession() // now, because the answer may be held up
+	}
+	return err
+}
+
+func (s *connection) beginSession(ctx context.Context, writes bool) (err error) {
+	if s.session == nil {
+		if writes && len(s.writing) > 0 {
+			s.from.run.story.detail("it waits for an open transaction")
+		}
+		if writes {
+			s.endTurn = s.writing.take()
+		}
+		s.session, err = s.server.Conn(ctx)
+	}
+	if s.from.hasExited() {
+		return errExited // its connection is closed, which ends the session
 	}
 	return err
 }
@@ -125,7 +144,10 @@ func (s *connection) endSession() {
 	if s.session != nil {
 		_ = s.session.Close()
 	}
-	s.session, s.tx, s.begun = nil, nil, false
+	if s.endTurn != nil {
+		s.endTurn()
+	}
+	s.session, s.endTurn, s.tx, s.begun = nil, nil, nil, false
 }
 
 // abort ends the session now, or after the statement that is on its way.
@@ -149,7 +171,7 @@ func (s *connection) IsValid() bool { return !s.broken.Load() }
 func (s *connection) CheckNamedValue(*driver.NamedValue) error { return nil }
 
 func (s *connection) Ping(ctx context.Context) error {
-	return s.call(ctx, "ping", func(context.Context, executor) error { return nil })
+	return s.call(ctx, "-- ping", func(context.Context, executor) error { return nil })
 }
 
 func (s *connection) Begin() (driver.Tx, error) {
@@ -172,7 +194,10 @@ func (s *connection) BeginTx(ctx context.Context, options driver.TxOptions) (dri
 func (s *connection) Commit() error {
 	defer s.abort()
 	s.transaction = context.Background()
-	return s.call(s.transaction, "COMMIT", func(context.Context, executor) error { return s.tx.Commit() })
+	return s.call(s.transaction, "COMMIT", func(context.Context, executor) error {
+		defer s.endSession()
+		return s.tx.Commit()
+	})
 }
 
 func (s *connection) Rollback() error {
@@ -183,8 +208,9 @@ func (s *connection) Rollback() error {
 
 func (s *connection) ExecContext(ctx context.Context, statement string, values []driver.NamedValue) (driver.Result, error) {
 	var result sql.Result
+	sent := arguments(values)
 	err := s.call(ctx, statement, func(ctx context.Context, on executor) (err error) {
-		result, err = on.ExecContext(ctx, statement, arguments(values)...)
+		result, err = on.ExecContext(ctx, statement, sent...)
 		return err
 	})
 	if err != nil {
@@ -194,9 +220,9 @@ func (s *connection) ExecContext(ctx context.Context, statement string, values [
 }
 
 func (s *connection) QueryContext(ctx context.Context, statement string, values []driver.NamedValue) (driver.Rows, error) {
-	result := &table{}
+	result, sent := &table{}, arguments(values)
 	err := s.call(ctx, statement, func(ctx context.Context, on executor) error {
-		rows, err := on.QueryContext(ctx, statement, arguments(values)...)
+		rows, err := on.QueryContext(ctx, statement, sent...)
 		if err != nil {
 			return err
 		}
@@ -206,13 +232,4 @@ func (s *connection) QueryContext(ctx context.Context, statement string, values 
 		return nil, err
 	}
 	return result, nil
-}
-
-func arguments(values []driver.NamedValue) (all []any) {
-	for _, v := range values {
-		if all = append(all, v.Value); v.Name != "" {
-			all[len(all)-1] = sql.Named(v.Name, v.Value)
-		}
-	}
-	return all
 }

@@ -1,6 +1,7 @@
 package clienttest
 
 import (
+	"bytes"
 	"context"
 	"database/sql"
 	"database/sql/driver"
@@ -29,6 +30,24 @@ func (prepared) Exec([]driver.Value) (driver.Result, error) { return nil, errors
 func (prepared) Query([]driver.Value) (driver.Rows, error)  { return nil, errors.ErrUnsupported }
 func (prepared) NumInput() int                              { return -1 }
 func (prepared) Close() error                               { return nil }
+
+// arguments copies the values, because a statement may arrive after its caller has returned.
+func arguments(values []driver.NamedValue) (all []any) {
+	for _, v := range values {
+		value := any(v.Value)
+		if plain, err := driver.DefaultParameterConverter.ConvertValue(value); err == nil {
+			value = plain // any other type is left to the server's driver
+		}
+		if data, is := value.([]byte); is {
+			value = bytes.Clone(data)
+		}
+		if v.Name != "" {
+			value = sql.Named(v.Name, value)
+		}
+		all = append(all, value)
+	}
+	return all
+}
 
 // table is the whole answer to a query.
 type table struct {
@@ -74,4 +93,5 @@ func (t *table) Columns() (names []string) {
 
 func (t *table) ColumnTypeDatabaseTypeName(i int) string { return t.types[i].DatabaseTypeName() }
 func (t *table) ColumnTypeScanType(i int) reflect.Type   { return t.types[i].ScanType() }
+func (t *table) ColumnTypeNullable(i int) (bool, bool)   { return t.types[i].Nullable() }
 func (t *table) Close() error                            { return nil }

@@ -53,6 +53,9 @@ The command fails if a required answer is no, and is inconclusive if one was not
 			return cancellable(messagesBeside(command.OutOrStdout(), t.html, t.json), t.run)
 		},
 	}
+	command.SetFlagErrorFunc(func(command *cobra.Command, err error) error { // without "--", it quotes the driver's flag
+		return errors.New(tryout.NewRedactor(os.Args...).Redact(explainFlag(command, err).Error()))
+	})
 	flags := command.Flags()
 	flags.DurationVar(&t.TTL, "ttl", 3*time.Second, "the lease that drivers are to ask for, at least 1s; a round takes about 20 times as long, and 40 with --proxy")
 	flags.DurationVar(&t.Duration, "duration", 0, "go on after the first round until this time is over")
@@ -122,6 +125,9 @@ func (t *lockTrial) checkServers() error {
 			return fmt.Errorf("--proxy %s: %w; start the server first", server, err)
 		}
 		_ = connection.Close() // nothing was written
+		if !strings.Contains(strings.Join(slices.Concat(t.driver, os.Environ()), " "), server) {
+			warn("--proxy %s is in neither the driver's command nor the environment, so the driver will bypass it", server)
+		}
 	}
 	return nil
 }

@@ -95,7 +95,8 @@ func TestAWrongDriverIsToldItsMistake(t *testing.T) {
 func TestTryRefusesWrongFlags(t *testing.T) {
 	for line, problem := range map[string]string{
 		"try": "name the command", "try --ttl 3ms x": "from 1s", "try --fault= x": "needs a command",
-		"try --require outage x": "need --fault", "try --require network x": "needs --proxy", "try --clients 2 x": "from 3 to 100",
+		"try --require outage x": "need --fault", "try --require network x": "needs --proxy", "try x -uredis://:secret@h": "redis://:xxxxx@h",
+		"try --clients 2 x":                    "from 3 to 100",
 		"try --proxy redis://:secret@host:1 x": `such as 127.0.0.1:6379, not "redis://:xxxxx@host:1"`,
 		"try --duration -1s x":                 "from 0", "try --require safe x": `no question "safe"; choose from exclusion`,
 	} {

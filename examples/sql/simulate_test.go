@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -33,6 +34,29 @@ func addOne(ctx context.Context, db querier) error {
 
 func addUnguarded(ctx context.Context, db *sql.DB) error { return addOne(ctx, db) }
 
+// addWithOwnTransaction writes as many ORMs do.
+func addWithOwnTransaction(ctx context.Context, db *sql.DB) error {
+	var seen int
+	if err := db.QueryRowContext(ctx, "SELECT value FROM counter").Scan(&seen); err != nil {
+		return err
+	}
+	tx, err := db.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+	if _, err := tx.ExecContext(ctx, "UPDATE counter SET value = ?, updates = updates + 1", seen+1); err != nil {
+		return err
+	}
+	return tx.Commit()
+}
+
+func addHastily(ctx context.Context, db *sql.DB) error {
+	ctx, cancel := context.WithTimeout(ctx, 150*time.Millisecond)
+	defer cancel()
+	return addOne(ctx, db)
+}
+
 func addGuarded(ctx context.Context, db *sql.DB) error {
 	guard := sqlfence.Guard{DB: db, Dialect: sqlfence.SQLite}
 	return guard.Tx(ctx, "counter", fence.Token(client.Token(ctx)), func(tx *sql.Tx) error { return addOne(ctx, tx) })
@@ -45,7 +69,7 @@ func addInStatements(ctx context.Context, db *sql.DB) error {
 		return err
 	}
 	defer connection.Close()
-	if _, err = connection.ExecContext(ctx, "BEGIN IMMEDIATE"); err == nil {
+	if _, err = connection.ExecContext(ctx, "/* app */ BEGIN IMMEDIATE"); err == nil {
 		err = addOne(ctx, connection)
 	}
 	_, ended := connection.ExecContext(context.WithoutCancel(ctx), map[bool]string{true: "COMMIT", false: "ROLLBACK"}[err == nil])
@@ -53,10 +77,9 @@ func addInStatements(ctx context.Context, db *sql.DB) error {
 }
 
 func openServer(t *clienttest.Run) *sql.DB {
-	server, err := sql.Open("sqlite", ":memory:")
+	server, err := sql.Open("sqlite", filepath.Join(t.TempDir(), "db")+"?_pragma=synchronous(off)")
 	require.NoError(t, err)
 	t.Cleanup(func() { server.Close() })
-	server.SetMaxOpenConns(1)
 	_, err = server.Exec(`CREATE TABLE fence (name VARCHAR(255) PRIMARY KEY, token BIGINT NOT NULL);
 		CREATE TABLE counter (value INTEGER, updates INTEGER); INSERT INTO counter VALUES (0, 0)`)
 	require.NoError(t, err)
@@ -85,21 +108,25 @@ func TestSimulatePassesRightPrograms(t *testing.T) {
 	t.Run("guarded", func(t *testing.T) { simulateCounter(t, addGuarded) })
 	t.Run("in statements", func(t *testing.T) { simulateCounter(t, addInStatements) })
 	t.Run("unguarded with short pauses", func(t *testing.T) { simulateCounter(t, addUnguarded, clienttest.ShortPauses()) })
+	t.Run("hasty with short pauses", func(t *testing.T) { simulateCounter(t, addHastily, clienttest.ShortPauses()) })
 }
 
 func TestSimulateFindsALostUpdate(t *testing.T) {
-	if os.Getenv("UNGUARDED") != "" {
-		simulateCounter(t, addUnguarded)
+	programs := map[string]func(context.Context, *sql.DB) error{"statements": addUnguarded, "transaction": addWithOwnTransaction}
+	if add := programs[os.Getenv("WRONG_PROGRAM")]; add != nil {
+		simulateCounter(t, add, clienttest.Seeds(100))
 		return
 	}
 	self, err := os.Executable()
 	require.NoError(t, err)
-	command := exec.Command(self, "-test.run="+t.Name())
-	command.Dir, command.Env = t.TempDir(), append(os.Environ(), "UNGUARDED=1")
-	output, err := command.CombinedOutput()
-	require.Error(t, err)
-	require.Regexp(t, `(?s)is paused beyond its lease .*counter.*updates were lost`, string(output))
-	t.Logf("%s", output)
+	for name := range programs {
+		command := exec.Command(self, "-test.run="+t.Name())
+		command.Dir, command.Env = t.TempDir(), append(os.Environ(), "WRONG_PROGRAM="+name)
+		output, err := command.CombinedOutput()
+		require.Error(t, err, name)
+		require.Regexp(t, `(?s)is paused .*counter.*updates were lost`, string(output))
+		t.Logf("%s", output)
+	}
 }
 
 func TestAConnectorBehavesLikeItsServer(t *testing.T) {
@@ -123,6 +150,26 @@ func TestAConnectorBehavesLikeItsServer(t *testing.T) {
 			require.False(t, rows.Next())
 			_, err = db.Exec("nonsense")
 			require.ErrorContains(t, err, "syntax error")
+
+			argument := []byte("sent")
+			hasty, stop := context.WithTimeout(ctx, time.Microsecond)
+			defer stop()
+			_, err = db.ExecContext(hasty, "INSERT INTO fence VALUES (CAST(? AS TEXT), 1)", argument)
+			require.ErrorIs(t, err, context.DeadlineExceeded)
+			copy(argument, "junk")
+			var name string
+			for db.QueryRow("SELECT name FROM fence").Scan(&name) != nil {
+				t.Log("the abandoned statement is still on its way")
+			}
+			require.Equal(t, "sent", name)
+
+			immediate, err := db.Begin()
+			require.NoError(t, err)
+			for _, statement := range []string{"ROLLBACK", "BEGIN IMMEDIATE"} {
+				_, err = immediate.Exec(statement)
+				require.NoError(t, err)
+			}
+			require.NoError(t, immediate.Commit())
 
 			short, cancel := context.WithTimeout(ctx, 2*time.Second)
 			defer cancel()

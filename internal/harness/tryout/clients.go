@@ -94,6 +94,7 @@ func (r *run) kill(c *client) {
 	r.endSpan(c.waiting)
 	r.endSpan(c.holding)
 	c.process, c.abandon, c.waiting, c.holding, c.seen, c.wasHit, c.excused = nil, nil, nil, nil, nil, false, false
+	c.claims = claims{}
 }
 
 func (r *run) killAll(clients []*client) {

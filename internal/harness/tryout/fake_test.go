@@ -1,6 +1,7 @@
 package tryout
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -38,6 +39,8 @@ type fakeDriver struct {
 	asked, until   time.Time
 	unread         *driver.Answer // a grant that was made while it was paused
 	paused, killed bool
+	givenUp        bool // it has the lock, and does not believe so
+	firstName      string
 }
 
 func (s *fakeSystem) has(flaw string) bool { return slices.Contains(strings.Fields(s.flaws), flaw) }
@@ -113,7 +116,7 @@ func (d *fakeDriver) answer() *driver.Answer {
 		if d.has("asks-server") {
 			return &driver.Answer{Held: new(d.owns())}
 		}
-		return &driver.Answer{Held: new(d.name != "" && (d.has("believes") || time.Now().Before(d.until)))}
+		return &driver.Answer{Held: new(d.name != "" && !d.givenUp && (d.has("believes") || time.Now().Before(d.until)))}
 	case "unlock":
 		if !d.owns() && d.has("late-unlock-hangs") {
 			return nil
@@ -121,15 +124,14 @@ func (d *fakeDriver) answer() *driver.Answer {
 		if d.owns() && !d.has("no-release") || d.has("release-by-name") {
 			delete(d.locks, d.name)
 		}
-		d.name = ""
+		d.name, d.givenUp = "", false
 		return &driver.Answer{}
 	}
 	if d.unread != nil && d.has("counts-from-receipt") {
 		d.until = time.Now().Add(ttl)
 	}
 	if d.unread != nil && d.has("counts-from-request") && time.Since(d.asked) > ttl {
-		delete(d.locks, d.name)
-		d.name = ""
+		d.givenUp = true
 	}
 	return d.unread
 }
@@ -150,6 +152,12 @@ func (d *fakeDriver) extend() {
 
 func (d *fakeDriver) lock() *driver.Answer {
 	name := d.request.Name
+	if d.firstName = cmp.Or(d.firstName, name); d.has("keeps-its-name") {
+		name = d.firstName
+	}
+	if d.has("ignores-names") {
+		name = "the only one"
+	}
 	if d.has("local") || d.has("falls-back") && d.faults > 0 && time.Since(d.downUntil) > 2*ttl {
 		name = fmt.Sprintf("%p", d)
 	}

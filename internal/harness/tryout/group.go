@@ -54,6 +54,9 @@ var errStuck = errors.New("a client hangs")
 // newGroup takes its clients from the idle ones.
 func (r *run) newGroup(s situation) *group {
 	r.Progress(s.name)
+	if r.Serial {
+		r.shareName()
+	}
 	g := &group{
 		run: r, situation: s, clients: slices.Clone(r.idle[:r.size(s)]), draws: draw.New(r.draws.Uint64(), "group"),
 		renews: r.Answers.of(renewal).Word() == "yes", replies: make(chan reply),
@@ -62,6 +65,17 @@ func (r *run) newGroup(s situation) *group {
 	r.idle = r.idle[len(g.clients):]
 	shuffle(g.draws, g.clients)
 	return g
+}
+
+// shareName gives all clients the name of the last group, because their drivers may keep the first one that they see.
+func (r *run) shareName() {
+	name := r.idle[0].home
+	if name == nil {
+		r.killAll(r.idle)
+	}
+	for _, c := range r.idle {
+		c.home = name
+	}
 }
 
 // perform plays the situation, and leaves the clients idle.

@@ -15,7 +15,7 @@ type link struct {
 	changed  *sync.Cond
 	state    linkState
 	trap     *trap
-	messages int
+	requests int
 }
 
 type linkState struct {
@@ -76,10 +76,10 @@ func (l *link) hasCaught(last bool) (caught bool) {
 	return caught
 }
 
-// isUsed reports whether the driver has sent anything through its proxies.
-func (l *link) isUsed() (used bool) {
-	l.change(func() { used = l.messages > 0 })
-	return used
+// sent returns how many requests the driver has sent through its proxies.
+func (l *link) sent() (requests int) {
+	l.change(func() { requests = l.requests })
+	return requests
 }
 
 // newFilter returns the filter for one connection.
@@ -88,7 +88,9 @@ func (l *link) newFilter() testbed.Filter {
 	return func(toServer bool, data []byte) bool {
 		l.mutex.Lock()
 		defer l.mutex.Unlock()
-		l.messages++
+		if toServer && len(data) > 0 {
+			l.requests++
+		}
 		if t := l.trap; t != nil && !t.sprung && len(data) > 0 {
 			isNew := t.isNew(toServer, data) || !toServer && asked == t
 			if asked = nil; isNew && toServer {

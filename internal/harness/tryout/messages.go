@@ -22,6 +22,13 @@ var (
 	allLosses   = []mishap{lostRequest, lostAnswer, fatalAnswer}
 )
 
+func (m mishap) message() string {
+	if m.toServer {
+		return "request"
+	}
+	return "answer"
+}
+
 // operation is something that a victim does, whose messages are trapped.
 type operation struct {
 	name      string
@@ -90,8 +97,7 @@ type interception struct {
 }
 
 func (i interception) message() string {
-	kind := map[bool]string{true: "request", false: "answer"}[i.mishap.toServer]
-	return fmt.Sprintf("%s %d of its %s", kind, i.number, i.op.name)
+	return fmt.Sprintf("%s %d of its %s", i.mishap.message(), i.number, i.op.name)
 }
 
 func (i interception) situation() situation {
@@ -121,7 +127,7 @@ func (i *interception) play() {
 		return
 	}
 	i.sequels = i.followUps()
-	i.strike(link)
+	i.inject(link)
 	i.recover(i.victim, i.rival, i.op.renews && !i.mishap.delivers)
 }
 
@@ -133,10 +139,13 @@ func (i *interception) window() time.Duration {
 	return i.TTL
 }
 
-// strike keeps the message until the rival has the lock, if it can get it. The rival then has a waiter behind it.
-func (i *interception) strike(link *link) {
+// inject keeps the message until the rival has the lock, if it can get it. The rival then has a waiter behind it.
+func (i *interception) inject(link *link) {
 	i.victim.hit()
-	end := map[bool]string{true: "has its message delivered", false: "loses that connection"}[i.mishap.delivers]
+	end, limit := "loses that connection", i.workTime()
+	if i.mishap.delivers {
+		end, limit = "has its message delivered", i.longTime()
+	}
 	open := i.during(i.victim, fmt.Sprintf("waits: %s is held up", i.message()), end, func() { link.openTrap(i.mishap.delivers) })
 	if i.mishap.kills {
 		i.crash(i.victim)
@@ -148,7 +157,7 @@ func (i *interception) strike(link *link) {
 		return
 	}
 	i.request(i.rival)
-	i.watch(map[bool]time.Duration{true: i.longTime(), false: i.workTime()}[i.mishap.delivers], i.rival.hasAnswered)
+	i.watch(limit, i.rival.hasAnswered)
 	open()
 	if i.watch(i.TTL*3/2, i.rival.hasAnswered) && i.third.isIdle() {
 		i.request(i.third)
@@ -196,14 +205,18 @@ func (g *group) useOnce(c *client) {
 	g.drain()
 }
 
-// connect lets a client use the lock once, so that it has its connections. It reports whether those have a proxy.
+// connect lets a client make its connections, and reports whether it uses the lock through them. It may only have asked
+// a proxied server for the addresses of the others.
 func (g *group) connect(c *client) bool {
 	g.useOnce(c)
+	link, before := c.link, c.link.sent()
+	g.useOnce(c)
 	g.lock.story = story{}
-	if !c.link.isUsed() {
+	isProxied := link.sent()-before >= 2 // one for the lock, and one for the unlock
+	if !isProxied {
 		g.remark(network, bypassed)
 	}
-	return c.link.isUsed() && g.ctx.Err() == nil
+	return isProxied && g.ctx.Err() == nil
 }
 
 // recover checks that the victim of a fault can use the lock again, and leaves it free. If the fault has hit its

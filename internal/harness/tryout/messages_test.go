@@ -52,6 +52,12 @@ func TestBugsBetweenTwoCommandsAreFound(t *testing.T) {
 	}
 }
 
+func TestALossWithoutAnotherHolderIsNoBreachOfExclusion(t *testing.T) {
+	result := tryStore(t, "doubts some grants", false)
+	require.Equal(t, "yes", result.Answers.of(exclusion).Word(), remarks(result))
+	require.Equal(t, "no", result.Answers.of(renewal).Word())
+}
+
 func TestOnlyTheNetworkGoesUntestedWithoutAProxy(t *testing.T) {
 	for proxied, words := range map[bool]string{false: "with --proxy", true: bypassed} {
 		result := tryStore(t, "bypasses the proxy", proxied)

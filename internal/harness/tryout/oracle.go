@@ -27,15 +27,15 @@ type oracle struct {
 
 // claims is what the oracle knows about a client's grant.
 type claims struct {
-	waited, until time.Duration // for the grant, and when its work ends
-	checked       time.Duration // when it was last asked
-	claimed, lost bool          // it has said yes, and no
-	overdue       bool          // it unlocks, and its lease may be over
-	known, asked  objections    // now, and when it was last asked
+	waited, until time.Duration  // for the grant, and when its work ends
+	checked       time.Duration  // when it was last asked
+	claimed, lost bool           // it has said yes, and no
+	overdue       bool           // it unlocks, and its lease may be over
+	known, asked  contradictions // now, and when it was last asked
 }
 
-// objections are reasons why a client can't hold the lock any more.
-type objections struct {
+// contradictions are reasons why a client can't hold the lock any more.
+type contradictions struct {
 	rival  *client // has said that it holds the lock
 	higher uint64  // a token that was granted to another request
 }
@@ -193,14 +193,16 @@ func (g *group) convictOfLoss(c *client, remark string) {
 func (g *group) takeLoss(c *client, r reply) {
 	g.sayBelief(c, r.Answer)
 	c.lost = true
-	rivals := g.rivals(c)
-	robbed := g.blames != exclusion && (len(rivals) > 0 || c.known != objections{}) || g.followsLateUnlock(c)
+	hasRival := len(g.rivals(c)) > 0 || c.known != contradictions{}
+	isUnexplained := g.blames == exclusion && !hasRival && !g.followsLateUnlock(c)
 	switch {
-	case c.excused || r.Error != "" && len(rivals) == 0: // a check may fail for reasons of its own
+	case c.excused || r.Error != "" && !hasRival: // a check may fail for reasons of its own
 	case r.at-c.holding.From >= g.margin():
 		g.convict(c, renewal, notRenewed)
-	case !c.claimed && c.waited >= g.margin() && !robbed:
+	case c.waited >= g.margin() && (isUnexplained || !hasRival && !c.claimed):
 		g.convict(c, renewal, lostOnArrival)
+	case isUnexplained:
+		g.convict(c, renewal, lostEarly)
 	default:
 		g.convictOfLoss(c, g.blames.twoHolders)
 	}
@@ -208,7 +210,8 @@ func (g *group) takeLoss(c *client, r reply) {
 
 // followsLateUnlock reports whether a former holder's unlock may have arrived around a client's grant, or since.
 func (g *group) followsLateUnlock(c *client) bool {
-	return c.lock.lateUnlock > 0 && c.lock.lateUnlock > c.holding.From-g.workTime() || g.first(func(other *client) bool { return other.overdue && other.lock == c.lock }) != nil
+	underWay := g.first(func(other *client) bool { return other.overdue && other.lock == c.lock }) != nil
+	return underWay || c.lock.lateUnlock > max(0, c.holding.From-g.workTime())
 }
 
 func (g *group) convict(c *client, q *Question, remark string) {

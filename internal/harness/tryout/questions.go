@@ -105,6 +105,9 @@ const (
 		"must not end the thread or the timer that renews."
 	lostOnArrival = "After a long wait, a client lost the lock as soon as it was granted. Count the lease from the " +
 		"attempt that succeeded, and not from the first one."
+	lostEarly = "A holder said that it had lost the lock long before its TTL was over, without a fault and without another " +
+		"holder. Check that no timer or renewal of an earlier grant acts on the next one."
+	notJudged     = "A fault can't be blamed for anything while the lock has two holders without one."
 	notHandedOver = "A client hangs, although nobody should hold the lock. Check that an unlock releases it, that " +
 		"the unlock of a lost lock is not retried for ever, and that waiters can't miss their wakeup."
 	notReleased = "After each unlock, the lock stayed taken for more than half its TTL. It seems that an unlock releases " +
@@ -124,7 +127,7 @@ const (
 	lostWithMessage = "A client hangs after a message was late or lost. A request may have taken effect although it " +
 		"failed, so its retry must recognise its own lock or place in the queue. An unlock must stop the renewals even if " +
 		"it fails, and a waiter must look at the lock again after it has subscribed."
-	bypassed = "The driver has sent nothing through its proxies. Its command or environment must have each server's " +
+	bypassed = "The driver's locks do not go through its proxies. Its command or environment must have each server's " +
 		"address exactly as --proxy has it, and the library must not learn other addresses from the servers."
 	outranked = "A client says that it holds the lock, although a token at least as high as its own has been granted. " +
 		"Either it has missed the end of its lease, or tokens are not drawn in the same atomic step as the grant."

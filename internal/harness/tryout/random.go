@@ -63,18 +63,24 @@ func (g *group) playRandomly(pace time.Duration, blames *Question, fault nemesis
 		p.locks = append(p.locks, g.clients[1].home)
 		p.locks[1].story = story{}
 	}
-	g.expose(blames)
+	if g.expose(blames); blames == network && !g.connect(p.victims[0]) {
+		return
+	}
 	g.work = func() time.Duration { return g.draws.Exponential(pace) }
 	faults := 0
 	for end := g.now() + 2*g.TTL; g.now() < end && g.ctx.Err() == nil && !g.convicted; {
-		if g.watch(g.draws.Between(0, g.TTL/2), p.step); fault != nil && p.strike(fault) {
+		if g.watch(g.draws.Between(0, g.TTL/2), p.step); fault != nil && p.inject(fault) {
 			faults++
 		}
 	}
 	g.watch(g.longTime(), func() bool { return p.step() || len(p.heals) == 0 })
 	p.healUntil(g.now() + g.longTime())
 	g.drain()
-	if blames == crash || blames == network && p.victims[0].link.isUsed() { // a pause may have cost nobody a lock
+	for _, l := range p.locks { // its last holder may have died
+		g.requestLock(g.clients[len(g.clients)-1], l)
+		g.drain()
+	}
+	if blames == crash || blames == network { // a pause may have cost nobody a lock
 		g.survived(faults)
 	}
 }
@@ -104,9 +110,9 @@ func (p *randomPlay) healUntil(end time.Duration) {
 	}
 }
 
-// strike hits a victim, and reports whether there was one. Most faults wait for a holder, and some hit it just after it
+// inject hits a victim, and reports whether there was one. Most faults wait for a holder, and some hit it just after it
 // was told to unlock.
-func (p *randomPlay) strike(fault nemesis) bool {
+func (p *randomPlay) inject(fault nemesis) bool {
 	wantsHolder := p.draws.Below(4) > 0
 	var c *client
 	p.watch(p.TTL/4, func() bool {

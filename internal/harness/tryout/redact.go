@@ -12,13 +12,16 @@ import (
 // Redactor hides the passwords of URLs and connection strings. Its zero value knows them only by their place there.
 type Redactor struct{ known []string }
 
-// The last group of each pattern is a password. That of a URL ends at the last @, because people don't escape it.
-var passwordPatterns = []*regexp.Regexp{
-	regexp.MustCompile(`(://[^\s:/]*:)((?:[^\s:]|:[^\s/]|:/[^\s/])*)@`),
-	regexp.MustCompile(`(://)([^\s:/@]+)@`), // without a colon, Redis and NATS take the user for the password
-	regexp.MustCompile(`(\w:)([^\s/]\S*)@(?:tcp|unix)\(`),
-	regexp.MustCompile(`(?i)(passw(?:or)?d=['"]?)([^\s&;,'"]+)`),
-}
+// In each pattern, the second group is a password. That of a URL ends at the last @, because people don't escape it.
+var (
+	inURL = regexp.MustCompile(`(://[^\s:/]*:)((?:[^\s:]|:[^\s/]|:/[^\s/])*:?)@`)
+	// Without a colon, Redis and NATS take the user for the password. Most are just users, so they are hidden only here.
+	asUser    = regexp.MustCompile(`(://)([^\s:/@]+)@`)
+	inMySQL   = regexp.MustCompile(`(\w:)([^\s/]\S*)@(?:tcp|unix)\(`)
+	inSetting = regexp.MustCompile(`(?i)((?:passw(?:or)?d|[;?&\s]pwd)=)('[^']*'|"[^"]*"|[^\s&;]+)`)
+	// Within one argument, a password may have spaces.
+	inArgument = regexp.MustCompile(`^([\w+=.-]+://[^\s:/]*:)([^/]*)@`)
+)
 
 const (
 	hidden = "xxxxx"
@@ -31,11 +34,12 @@ const (
 func NewRedactor(texts ...string) Redactor {
 	var known []string
 	for _, text := range texts {
-		for _, pattern := range slices.Delete(slices.Clone(passwordPatterns), 1, 2) { // most such users are just users
+		for _, pattern := range []*regexp.Regexp{inURL, inMySQL, inSetting, inArgument} {
 			for _, match := range pattern.FindAllStringSubmatch(text, -1) {
-				unescaped, _ := url.PathUnescape(match[2]) // empty if it has no valid escapes
-				quoted, _ := json.Marshal(cmp.Or(unescaped, match[2]))
-				known = append(known, match[2], unescaped, strings.Trim(string(quoted), `"`))
+				password := strings.Trim(match[2], `'"`)
+				unescaped, _ := url.PathUnescape(password) // empty if it has no valid escapes
+				quoted, _ := json.Marshal(cmp.Or(unescaped, password))
+				known = append(known, password, unescaped, strings.Trim(string(quoted), `"`))
 			}
 		}
 	}
@@ -48,7 +52,7 @@ func (r Redactor) Redact(text string) string {
 	for _, password := range r.known {
 		text = strings.ReplaceAll(text, password, hidden)
 	}
-	for _, pattern := range passwordPatterns {
+	for _, pattern := range []*regexp.Regexp{inURL, asUser, inMySQL, inSetting} {
 		text = pattern.ReplaceAllStringFunc(text, func(found string) string {
 			at := pattern.FindStringSubmatchIndex(found)
 			return found[:at[4]] + hidden + found[at[5]:]

@@ -14,7 +14,9 @@ func TestPasswordsAreHiddenByTheirPlace(t *testing.T) {
 		"nats://token@host":                       "nats://xxxxx@host",
 		"root:pw@tcp(host:3306)/db":               "root:xxxxx@tcp(host:3306)/db",
 		"postgres://host/db?password=pw&ssl=true": "postgres://host/db?password=xxxxx&ssl=true",
-		"PGPASSWORD='pw' psql":                    "PGPASSWORD='xxxxx' psql",
+		"redis://u:pw:@host":                      "redis://u:xxxxx@host",
+		"uid=u;pwd=p,w;db=a":                      "uid=u;pwd=xxxxx;db=a",
+		"PGPASSWORD='p w' psql":                   "PGPASSWORD=xxxxx psql",
 		"http://host:80/a mail@example.com":       "http://host:80/a mail@example.com",
 	} {
 		require.Equal(t, want, Redactor{}.Redact(text))
@@ -22,7 +24,8 @@ func TestPasswordsAreHiddenByTheirPlace(t *testing.T) {
 }
 
 func TestAKnownPasswordIsHiddenInEachForm(t *testing.T) {
-	r := NewRedactor("./driver", "URL=redis://ci:se%22cret@host", "postgres://postgres@host", "redis://:a@host")
+	r := NewRedactor("./driver", "URL=redis://ci:se%22cret@host", "postgres://postgres@host", "redis://:a@host", "redis://:two words@host")
+	require.Equal(t, "redis://:xxxxx@host", r.Redact("redis://:two words@host"))
 	require.Equal(t, `xxxxx, xxxxx, "xxxxx", postgres, a`, r.Redact(`se%22cret, se"cret, "se\"cret", postgres, a`))
 }
 

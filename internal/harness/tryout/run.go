@@ -167,12 +167,10 @@ func (r *run) collect(g *group) ([]situation, error) {
 
 // conclude withdraws the answers that the run as a whole does not support, and says why others are missing.
 func (r *run) conclude() {
-	excludes := r.Answers.of(exclusion).Remark != notExclusive
-	if excludes && r.Answers.of(renewal).Remark != lostOnArrival {
+	if r.Answers.of(exclusion).Remark != notExclusive {
 		r.Answers.add(r.underFaults...)
-	}
-	if !excludes && r.Answers.of(tokens).Remark != noTokens { // simultaneous grants arrive in any order
-		*r.Answers.of(tokens), *r.Answers.of(fencing) = Answer{Question: tokens}, Answer{Question: fencing}
+	} else {
+		r.withdrawWhatNeedsExclusion()
 	}
 	if !r.Proxied {
 		r.Answers.of(network).Remark = "Name the lock's servers with --proxy, so that faults can hit each message."
@@ -181,6 +179,17 @@ func (r *run) conclude() {
 		r.Answers.of(outage).Remark = "Name a command that breaks and repairs the servers with --fault."
 	}
 	r.demandAllFaults()
+}
+
+func (r *run) withdrawWhatNeedsExclusion() {
+	for _, a := range r.underFaults {
+		if a.Yes+a.No > 0 {
+			r.Answers.add(Answer{Question: a.Question, Remark: notJudged, void: true})
+		}
+	}
+	if r.Answers.of(tokens).Remark != noTokens { // simultaneous grants arrive in any order
+		*r.Answers.of(tokens), *r.Answers.of(fencing) = Answer{Question: tokens}, Answer{Question: fencing}
+	}
 }
 
 // drawRound begins with one of each situation, so that even a slow lock gets all answers. Further samples follow.

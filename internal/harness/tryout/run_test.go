@@ -41,6 +41,8 @@ func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
 	const withoutExclusion = "renewal handover crash pause late-unlock tokens fencing outage recovery"
 	for _, c := range []struct{ flaws, fault, no, untested, words string }{
 		{"", "100ms", "unguarded", "", `(?s)is paused.*is granted token.*goes on.*over an update.*lockd's too`},
+		{"ignores-names", "100ms", "unguarded", "", ""},
+		{"keeps-its-name", "100ms", "unguarded", "", ""},
 		{"gives-up", "100ms 5s", "unguarded", "outage", "use --ttl 21s"},
 		{"queues", "2s", "unguarded", "", ""},             // a paused waiter reports an old grant
 		{"stops-late", "100ms", "unguarded", "pause", ""}, // its answer is written before the pause
@@ -61,7 +63,7 @@ func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
 		{"forgets asks-server", "100ms", "unguarded outage", "", forgotten},
 		{"forgets asks-server", "2s", "unguarded", "outage", "use --ttl 9s"},
 		{"renewal-dies", "100ms", "renewal unguarded", "", notRenewedAgain},
-		{"counts-from-request", "100ms", "renewal unguarded", "crash late-unlock", lostOnArrival},
+		{"counts-from-request", "100ms", "renewal unguarded", "late-unlock", lostOnArrival},
 		{"waiters-stay", "100ms", "crash unguarded", "", "(?s)is killed.*place in its queue"},
 		{"forgets backs-off", "100ms", "unguarded outage", "", forgotten},
 		{"falls-back", "100ms", "unguarded outage", "", notExclusiveAgain},

@@ -29,7 +29,7 @@ var introduction = situation{name: "each client uses the lock alone", essential:
 		return
 	}
 	g.request(holder)
-	if g.nextHolder() != nil && g.Clients > MinClients {
+	if g.nextHolder() != nil {
 		g.requestLock(g.clients[1], g.clients[1].home)
 		g.Serial = g.grantedWithin(g.margin()) == nil
 	}

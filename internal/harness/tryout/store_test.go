@@ -54,6 +54,7 @@ func (s *storeSystem) runFault(string) error { return nil }
 func (s *storeSystem) startDriver(_ int, newFilter func() testbed.Filter) (process, error) {
 	d := &storeDriver{storeSystem: s, filter: newFilter(), requests: make(chan driver.Request, 1), answers: make(chan driver.Answer, 1)}
 	if s.bug == "bypasses the proxy" {
+		d.filter(true, []byte("which server has the lock?"))
 		d.filter = func(bool, []byte) bool { return true }
 	}
 	d.ctx, d.kill = context.WithCancel(context.Background())
@@ -118,6 +119,8 @@ func (d *storeDriver) answer(r driver.Request) driver.Answer {
 	case d.bug == "deletes by name after a check", d.bug == "renews without a check", d.bug == "asks the server":
 		held, _ := d.command("GET", l, l.owns)
 		return driver.Answer{Held: &held}
+	case d.bug == "doubts some grants" && l.owner > 10 && l.owner%50 == 0 && r.Op == "held":
+		return driver.Answer{Held: new(false)}
 	default:
 		return driver.Answer{Held: new(time.Now().Before(*l.until.Load()))}
 	}
