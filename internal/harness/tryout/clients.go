@@ -22,13 +22,14 @@ type client struct {
 	home    *lock // the name for groups in which it comes first; nil: it needs a new one
 	lock    *lock // the one that it has asked for last
 
-	op        string                 // of the request that ask has sent
-	abandon   func()                 // stops reading the answers to its request; nil if there is none
-	lastError atomic.Pointer[string] // among those answers
-	waiting   *trace.Span
-	wasPaused bool // while it waited, so its grant may be an old one
-	wasHit    bool // by a fault of a random situation, or of the network
-	excused   bool // such a fault may cost it its lock
+	op         string                 // of the request that ask has sent
+	abandon    func()                 // stops reading the answers to its request; nil if there is none
+	lastError  atomic.Pointer[string] // among those answers
+	waiting    *trace.Span
+	wasPaused  bool          // while it waited, so its grant may be an old one
+	wasHit     bool          // by a fault of a random situation, or of the network
+	faultEnded time.Duration // trace.Open while it lasts
+	excused    bool          // such a fault may cost it its lock
 
 	holding *trace.Span // until it is told to unlock, whatever it believes
 	token   uint64
@@ -94,7 +95,7 @@ func (r *run) kill(c *client) {
 	r.endSpan(c.waiting)
 	r.endSpan(c.holding)
 	c.process, c.abandon, c.waiting, c.holding, c.seen, c.wasHit, c.excused = nil, nil, nil, nil, nil, false, false
-	c.claims = claims{}
+	c.claims, c.faultEnded = claims{}, 0
 }
 
 func (r *run) killAll(clients []*client) {
@@ -122,7 +123,9 @@ func (g *group) pause(c *client) (resume func()) {
 func (g *group) during(c *client, begins, ends string, end func()) func() {
 	g.say(c, trace.Fault, "%s", begins)
 	span := g.beginSpan(trace.Span{Kind: trace.FaultSpan, Place: c.place, Label: begins}, g.now())
+	c.faultEnded = trace.Open
 	return func() {
+		c.faultEnded = g.now()
 		g.say(c, trace.Fault, "%s", ends)
 		g.endSpan(span)
 		end()

@@ -34,7 +34,7 @@ func TestBugsBetweenTwoCommandsAreFound(t *testing.T) {
 		"counts from a renewal's answer":  {"network", trustsMessages},
 		"takes an error for a renewal":    {"network", trustsMessages},
 		"renews without a check":          {"network", trustsMessages},
-		"renews after a failed unlock":    {"network", `within 30s\nA client hangs`},
+		"renews after a failed unlock":    {"network", `within 30s.*\nA client hangs`},
 		"deletes by name after a check":   {"late-unlock", releasedByName},
 	} {
 		t.Run(bug, func(t *testing.T) {

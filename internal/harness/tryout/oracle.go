@@ -2,6 +2,7 @@ package tryout
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"lockd/internal/harness/driver"
@@ -183,7 +184,8 @@ func (g *group) convictOfTwoHolders(c, rival *client) {
 
 // convictOfLoss blames the situation's faults for a lock that a client has lost, unless a late unlock explains that.
 func (g *group) convictOfLoss(c *client, remark string) {
-	if g.heldFor(c) < g.margin() && g.followsLateUnlock(c) {
+	isFresh := g.heldFor(c) < g.margin() && c.faultEnded <= c.holding.From-c.waited // so its lease can't be over
+	if isFresh && g.followsLateUnlock(c) {
 		g.convict(c, lateUnlock, releasedByName)
 	} else {
 		g.convict(c, g.blames, remark)
@@ -193,7 +195,8 @@ func (g *group) convictOfLoss(c *client, remark string) {
 func (g *group) takeLoss(c *client, r reply) {
 	g.sayBelief(c, r.Answer)
 	c.lost = true
-	hasRival := len(g.rivals(c)) > 0 || c.known != contradictions{}
+	isRecent := func(rival *client) bool { return rival.holding.From > c.holding.From-g.margin() } // its lease isn't over
+	hasRival := slices.ContainsFunc(g.rivals(c), isRecent) || c.known != contradictions{}
 	isUnexplained := g.blames == exclusion && !hasRival && !g.followsLateUnlock(c)
 	switch {
 	case c.excused || r.Error != "" && !hasRival: // a check may fail for reasons of its own

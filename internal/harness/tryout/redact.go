@@ -15,7 +15,7 @@ type Redactor struct{ known []string }
 // In each pattern, the second group is a password. That of a URL ends at the last @, because people don't escape it.
 var (
 	inURL = regexp.MustCompile(`(://[^\s:/]*:)((?:[^\s:]|:[^\s/]|:/[^\s/])*:?)@`)
-	// Without a colon, Redis and NATS take the user for the password. Most are just users, so they are hidden only here.
+	// Without a colon, Redis and NATS take the user for the password. Most are not, so they are hidden only in URLs.
 	asUser    = regexp.MustCompile(`(://)([^\s:/@]+)@`)
 	inMySQL   = regexp.MustCompile(`(\w:)([^\s/]\S*)@(?:tcp|unix)\(`)
 	inSetting = regexp.MustCompile(`(?i)((?:passw(?:or)?d|[;?&\s]pwd)=)('[^']*'|"[^"]*"|[^\s&;]+)`)

@@ -79,7 +79,11 @@ func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
 					config.Seed = seed
 					result, err := Run(t.Context(), config)
 					require.NoError(t, err)
-					require.Equal(t, c.no, with(result, "no"), remarks(result))
+					no := with(result, "no")
+					if c.flaws == "release-by-name" { // a paused client that it robs does not know that either
+						no = strings.TrimPrefix(no, "pause ")
+					}
+					require.Equal(t, c.no, no, remarks(result))
 					require.Equal(t, c.untested, strings.Join(strings.Fields(strings.Replace(with(result, "not tested"), "network", "", 1)), " "))
 					require.Regexp(t, c.words, remarks(result))
 				})
