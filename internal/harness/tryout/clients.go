@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"lockd/internal/harness/driver"
 	"lockd/internal/harness/trace"
+	"lockd/sim/draw"
 )
 
 // client is a driver, and what it has been told to do.
@@ -117,6 +119,25 @@ func (g *group) pause(c *client) (resume func()) {
 	}
 	c.wasPaused = c.waiting != nil
 	return g.during(c, "is paused", "goes on", p.Resume)
+}
+
+// stutter lets a client run only for instants, as on an overloaded machine. That widens every race between two of its
+// steps, also those that no proxy sees.
+func (g *group) stutter(c *client) (heal func()) {
+	p, draws := c.process, draw.New(g.draws.Uint64(), "stutter")
+	ctx, stop := context.WithCancel(g.ctx)
+	var running sync.WaitGroup
+	running.Go(func() {
+		for sleep(ctx, draws.Between(0, time.Millisecond/4)) {
+			p.Suspend()
+			sleep(ctx, draws.Between(0, g.TTL/30))
+			p.Resume()
+		}
+	})
+	return g.during(c, "is paused again and again", "goes on", func() {
+		stop()
+		running.Wait()
+	})
 }
 
 // during tells of a fault that has begun, and returns a function that ends it.
@@ -240,6 +261,10 @@ func (g *group) first(is func(*client) bool) *client {
 }
 
 func (g *group) waiter() *client { return g.first(func(c *client) bool { return c.waiting != nil }) }
+
+func (g *group) hasHolder() bool {
+	return g.first(func(c *client) bool { return c.holding != nil }) != nil
+}
 
 // nextHolder waits for a grant of the free lock. If it returns nil, the situation is aborted.
 func (g *group) nextHolder() *client {

@@ -95,6 +95,9 @@ func (d *fakeDriver) step() {
 	if d.paused {
 		return
 	}
+	if d.has("retakes") && d.name != "" && d.isUp() && time.Now().After(d.locks[d.name].until) {
+		d.extend()
+	}
 	if d.owns() && !d.has("no-renewal") && (d.faults == 0 || !d.has("renewal-dies")) {
 		d.extend()
 	}

@@ -24,7 +24,7 @@ var (
 	crash    = &Question{Name: "crash", Text: "Does the lock pass to one client after another is killed?",
 		fails: "a client crashes", twoHolders: racedForStaleLock, stuck: noExpiry}
 	pause = &Question{Name: "pause", Text: "Does a paused client know that it has lost the lock?",
-		fails: "a client pauses", twoHolders: unnoticedPause}
+		fails: "a client pauses", twoHolders: racedInPause}
 	lateUnlock = &Question{Name: "late-unlock", Text: "Does a late unlock leave the next holder alone?", fails: "an unlock comes late"}
 	network    = &Question{Name: "network", Text: "Does the lock work when messages are late or lost?",
 		fails: "messages are late or lost", twoHolders: trustsMessages, stuck: lostWithMessage}
@@ -117,6 +117,10 @@ const (
 	unnoticedPause = "After a pause, as by garbage collection or a VM migration, the client works beside the next holder. " +
 		"It should compare the end of its lease with the clock at each check, and not wait for a timer. Even then a " +
 		"pause may come just after the check, so the resource must check a fencing token."
+	resumedGrant = "After a pause, the client says that it still holds the lock, although another has had it meanwhile. A " +
+		"renewal that finds the lock gone must not take it again."
+	racedInPause = "While clients were paused, two held the lock. If a pause outlasted the lease, the client should " +
+		"compare its end with the clock at each check. Otherwise taking or releasing the lock is not one atomic step."
 	releasedByName = "A former holder has released the lock of the next one. Store a unique ID with each grant, and " +
 		"compare it and delete the lock in one atomic step."
 	racedForStaleLock = "After a client's death, two clients took the lock. Finding a lock stale and replacing it must be " +

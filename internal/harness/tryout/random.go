@@ -30,6 +30,7 @@ func (r *run) randomSituations() []situation {
 		random("", 1, r.TTL/15, exclusion, nil),
 		random(" are killed", 4, r.TTL/60, crash, kills),
 		random(" are paused", 3, r.TTL/30, pause, (*group).pause),
+		random(" are slow", 2, r.TTL/600, pause, (*group).stutter),
 	}
 	if r.Proxied {
 		situations = append(situations, random(" have a bad network", 3, r.TTL/30, network, breaksLinks))

@@ -44,12 +44,13 @@ func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
 		{"ignores-names", "100ms", "unguarded", "", ""},
 		{"keeps-its-name", "100ms", "unguarded", "", ""},
 		{"gives-up", "100ms 5s", "unguarded", "outage", "use --ttl 21s"},
-		{"queues", "2s", "unguarded", "", ""},             // a paused waiter reports an old grant
-		{"stops-late", "100ms", "unguarded", "pause", ""}, // its answer is written before the pause
-		{"queues counts-from-receipt", "100ms", "pause unguarded", "", `goes on\n.*is granted token \d+\n.*holds`},
-		{"believes", "100ms", "pause unguarded", "", "goes on\n.*\n.*holds the lock\nAfter a pause"},
+		{"queues", "2s", "unguarded", "", ""},        // a paused waiter reports an old grant
+		{"stops-late", "100ms", "unguarded", "", ""}, // its answer is written before the pause
+		{"retakes asks-server", "100ms", "pause unguarded", "", "must not take it again|While clients were paused|A client says"},
+		{"queues counts-from-receipt", "100ms", "pause unguarded", "", `holds the lock\n(After a pause|While|A client says)`},
+		{"believes", "100ms", "pause unguarded", "", "holds the lock\n(After a pause|While clients were paused)"},
 		{"believes", "5s", "pause unguarded outage", "", unnoticedExpiry},
-		{"no-expiry", "100ms", "crash", "renewal pause late-unlock unguarded fencing", "is killed\n.*within 15s\nA client that died"},
+		{"no-expiry", "100ms", "crash", "renewal pause late-unlock unguarded fencing", "(?s)is killed.*within 15s\nA client that died"},
 		{"no-renewal", "100ms", "renewal unguarded", "", notRenewed},
 		{"no-renewal believes", "100ms", "exclusion renewal pause unguarded outage", "", unnoticedExpiry},
 		{"release-by-name", "100ms", "late-unlock unguarded", "", "unlocks\n.*is granted.*\nA former holder"},

@@ -11,10 +11,11 @@ import (
 func scriptedSituations() []situation {
 	return []situation{
 		{name: "all clients ask at once", play: (*group).contend, samples: 2},
-		{name: "a holder works for longer than its TTL", play: (*group).holdLong, samples: 3},
+		{name: "a holder works for longer than its TTL", play: (*group).holdLong, samples: 8},
 		{name: "a holder is paused", play: (*group).pauseHolder, samples: 12},
+		{name: "a holder is paused while another comes and goes", play: (*group).pauseUnnoticed, samples: 3},
 		{name: "a waiter is paused", play: (*group).pauseWaiter, samples: 3},
-		{name: "a holder is killed", play: (*group).killHolder, samples: 6},
+		{name: "a holder is killed", play: (*group).killHolder, samples: 8},
 		{name: "a waiter is killed", play: (*group).killWaiter, samples: 3},
 	}
 }
@@ -114,7 +115,14 @@ func (g *group) contend(last, _, _ *client) {
 	g.judge(handover, prompt, notReleased)
 }
 
+// holdLong begins with an earlier grant and a rest, because its timers may act on the next one.
 func (g *group) holdLong(holder, waiter, _ *client) {
+	if g.request(holder); g.nextHolder() == nil {
+		return
+	}
+	sleep(g.ctx, g.draws.Between(0, g.TTL*2/5))
+	g.unlock(holder)
+	sleep(g.ctx, g.draws.Between(0, g.TTL/2))
 	if g.queue(holder, waiter) && g.keeps(holder, g.longTime()) {
 		g.judge(renewal, true, "")
 	}
@@ -166,6 +174,22 @@ func (g *group) unlockLate(former, holder, third *client) {
 	}
 }
 
+// pauseUnnoticed lets a paused holder find the lock free again. It must still know that it has lost it.
+func (g *group) pauseUnnoticed(holder, waiter, _ *client) {
+	if !g.queue(holder, waiter) {
+		return
+	}
+	resume := g.pause(holder)
+	overtaken := g.grantedWithin(g.longTime()) != nil && g.believes(waiter)
+	if overtaken {
+		g.unlock(waiter)
+	}
+	resume()
+	if overtaken && sleep(g.ctx, g.workTime()) {
+		g.judge(pause, !g.believes(holder), resumedGrant)
+	}
+}
+
 // pauseWaiter lets a waiter's turn come and go while it is paused. It may then report that grant, but not believe it.
 func (g *group) pauseWaiter(holder, waiter, third *client) {
 	if !g.queue(holder, waiter) {
@@ -191,7 +215,11 @@ func (g *group) killHolder(holder, waiter, third *client) {
 	if !g.keeps(holder, g.draws.Between(0, g.workTime())) {
 		return
 	}
-	if lease := g.serveAfterCrash(holder); lease > g.longTime() {
+	var slow []*client
+	if g.draws.Below(4) > 0 {
+		slow = []*client{waiter, third}
+	}
+	if lease := g.serveAfterCrash(holder, slow...); lease > g.longTime() {
 		remark := fmt.Sprintf("If the lock has a lease, it lasts %v or more. Set --ttl to it.", lease.Round(time.Second))
 		// This also counts if the lock has not come back, which has aborted the situation.
 		g.found = append(g.found, Answer{Question: renewal, Remark: remark, void: true}, Answer{Question: unguarded, void: true})
@@ -207,11 +235,20 @@ func (g *group) killWaiter(holder, waiter, third *client) {
 
 // serveAfterCrash returns for how long the lock stayed taken. The victim is not restarted, because a new process might
 // clean up after the old one.
-func (g *group) serveAfterCrash(victim *client) (blocked time.Duration) {
+func (g *group) serveAfterCrash(victim *client, slow ...*client) (blocked time.Duration) {
 	g.expose(crash)
 	g.crash(victim)
 	began := g.now()
-	g.await(func() bool { return g.first(func(c *client) bool { return c.holding != nil }) != nil })
+	var heals []func()
+	for _, c := range slow {
+		c.hit()
+		heals = append(heals, g.stutter(c))
+	}
+	g.watch(g.TTL*3/2, g.hasHolder)
+	for _, heal := range heals {
+		heal()
+	}
+	g.await(g.hasHolder)
 	blocked = g.now() - began
 	g.drain()
 	g.survived(1)
