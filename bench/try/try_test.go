@@ -66,10 +66,13 @@ func TestTheClientsOfLockdRaiseNoAlarmInTenMinutesOnBusyCores(t *testing.T) {
 			t.Parallel()
 			command := fmt.Sprintf(driver, strings.Join(cluster.Endpoints(), " "), strings.Join(cluster.HTTPEndpoints(), ",http://"))
 			crash := fault(t, func() { assert.NoError(t, servers.Crash(t.Context(), cluster)) })
-			answers, output := try(t, command, append(proxying(slices.Concat(cluster.Endpoints(), cluster.HTTPEndpoints())...), seed(0), crash, "--duration=10m")...)
-			t.Log(output)
-			require.Equal(t, "unguarded", with(answers, "no"))
-			require.Empty(t, with(answers, "not tested"))
+			flags := append(proxying(slices.Concat(cluster.Endpoints(), cluster.HTTPEndpoints())...), crash, "--duration=200s")
+			for i := range 3 {
+				answers, output := try(t, command, append(flags, seed(i))...)
+				t.Log(output)
+				require.Equal(t, "unguarded", with(answers, "no"))
+				require.Empty(t, with(answers, "not tested"))
+			}
 		})
 	}
 }
