@@ -22,7 +22,7 @@ def take(ttl: int) -> int:
     # The locks are durable, but the server's run_id changes when it restarts.
     counter = server.info()["run_id"] if flaw == "restarting-counter" else "tokens"
     if flaw == "late-token":
-        return server.incr(counter) if server.set(name, owner, nx=True, px=ttl) else 0
+        return int(server.incr(counter)) if server.set(name, owner, nx=True, px=ttl) else 0
     expiry = () if flaw in ("no-expiry", "late-expiry") else ("PX", ttl)
     token = server.eval(TAKE, 2, name, counter, owner, *expiry)
     if token and flaw == "late-expiry":
