@@ -31,7 +31,7 @@ func TestWrongLocksAreDescribed(t *testing.T) {
 		"local":               {"exclusion unguarded", "the lock is local to a process", false},
 		"late-expiry":         {"crash network unguarded", "an expiry", true},
 		"late-token":          {"unguarded tokens", "in the same atomic step as the grant", true},
-		"release-after-check": {"late-unlock unguarded", "of its unlock is held up", true},
+		"release-after-check": {"late-unlock unguarded", "has released the lock of the next one", true},
 	} {
 		t.Run(flaw, func(t *testing.T) {
 			redis := start(t, servers.Installed(service.Redis))

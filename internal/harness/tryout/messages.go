@@ -64,7 +64,7 @@ func messageSituations(d draw.Draws) (situations []situation) {
 			situations = append(situations, interception{op: op, mishap: m, number: 1}.situation())
 		}
 	}
-	for _, f := range linkFaults[1:] {
+	for _, f := range linkFaults[1:] { // a short delay alone only widens races
 		play := func(g *group, victim, rival, _ *client) { g.cutOff(victim, rival, f) }
 		situations = append(situations, situation{name: "a holder " + f.name, play: play})
 	}
