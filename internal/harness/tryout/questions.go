@@ -131,8 +131,8 @@ const (
 	lostWithMessage = "A client hangs after a message was late or lost. A request may have taken effect although it " +
 		"failed, so its retry must recognise its own lock or place in the queue. An unlock must stop the renewals even if " +
 		"it fails, and a waiter must look at the lock again after it has subscribed."
-	bypassed = "The driver's locks do not go through its proxies. Its command or environment must have each server's " +
-		"address exactly as --proxy has it, and the library must not learn other addresses from the servers."
+	bypassed = "Situations were left out, because the driver's lock did not go through its proxies. Its command or " +
+		"environment must have each address exactly as --proxy has it, and the library must not learn others from the servers."
 	outranked = "A client says that it holds the lock, although a token at least as high as its own has been granted. " +
 		"Either it has missed the end of its lease, or tokens are not drawn in the same atomic step as the grant."
 	lostUpdate = "As with every lease, lockd's too, only a fencing token or a version protects the resource."
