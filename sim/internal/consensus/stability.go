@@ -74,7 +74,13 @@ func (j *Judge) stoppedLately(m Member) bool {
 
 // doesBetter reports whether a member is a faster leader with the members that the leader may have counted on. One with
 // mild trouble may still make another one faster, and the measurements of one that has just stopped are still in use.
+// A member also does better if it reaches a running member that the leader does not.
 func (j *Judge) doesBetter(m, leader Member) bool {
+	for _, other := range j.members {
+		if other != leader && other.Node() != nil && !j.hasQuietLink(leader, other) && j.hasQuietLink(m, other) {
+			return true
+		}
+	}
 	for _, counts := range [...]func(Member) bool{
 		func(other Member) bool { return j.quietSince(other.LastTrouble(j.env.Now())) },
 		func(other Member) bool { return other.Node() != nil },
@@ -104,6 +110,10 @@ func (j *Judge) Healthy(leader Member) bool {
 		}
 	}
 	return true
+}
+
+func (j *Judge) hasQuietLink(a, b Member) bool {
+	return j.quietSince(max(j.env.Network.LastTrouble(place(a), place(b)), j.env.Network.LastTrouble(place(b), place(a))))
 }
 
 // quietSince reports whether the last trouble is so long ago that a new term needs a reason.
