@@ -6,6 +6,7 @@ import (
 
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/consensus"
 	"lockd/sim/internal/environment"
 	"lockd/sim/internal/oracle"
 )
@@ -122,9 +123,10 @@ func (g *topology) commits(leader int, counts []bool) time.Duration {
 
 // better reports whether an entry is synced or committed at least a fifth sooner while one member leads than while
 // another one does.
-func (g *topology) better(one, than int, counts []bool) bool {
+func (g *topology) better(one, than consensus.Candidate) bool {
 	clearly := func(sooner, later time.Duration) bool { return sooner <= later/5*4 }
-	return clearly(g.flush[one], g.flush[than]) && g.flush[than] > 0 || clearly(g.commits(one, counts), g.commits(than, counts))
+	return clearly(g.flush[one.Place], g.flush[than.Place]) && g.flush[than.Place] > 0 ||
+		clearly(g.commits(one.Place, one.Reaches), g.commits(than.Place, than.Reaches))
 }
 
 // hasFasterLeader reports whether entries would take less than a third of the time with another leader.

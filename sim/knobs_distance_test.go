@@ -56,19 +56,26 @@ func TestAHealthyLeaderReachesAMajority(t *testing.T) {
 func TestFasterMemberIsBetter(t *testing.T) {
 	var g topology
 	all := []bool{true, true, true}
+	better := func(one, than int, working []bool) bool {
+		return g.better(consensus.Candidate{Place: one, Reaches: working}, consensus.Candidate{Place: than, Reaches: working})
+	}
 	for other := range 3 {
 		g.flush[other] = 50 * millisecond
 	}
-	require.False(t, g.better(0, 1, all))
+	require.False(t, better(0, 1, all))
 	g.distance[2][0], g.distance[0][2], g.distance[2][1], g.distance[1][2] = 100*millisecond, 100*millisecond, 100*millisecond, 100*millisecond
-	require.True(t, g.better(0, 2, all), "it is far from all others")
-	require.False(t, g.better(2, 0, all))
+	require.True(t, better(0, 2, all), "it is far from all others")
+	require.False(t, better(2, 0, all))
 	g.distance[1][2], g.distance[2][1] = 10*millisecond, 10*millisecond
-	require.False(t, g.better(1, 0, all))
-	require.False(t, g.better(1, 0, []bool{true, true, false}), "they are all that is left, and equally far from each other")
-	require.True(t, g.better(1, 0, []bool{false, true, true}), "the way to the only other one is shorter")
+	require.False(t, better(1, 0, all))
+	require.False(t, better(1, 0, []bool{true, true, false}), "they are all that is left, and equally far from each other")
+	require.True(t, better(1, 0, []bool{false, true, true}), "the way to the only other one is shorter")
+	cutOff := consensus.Candidate{Place: 0, Reaches: []bool{true, false, true}}
+	require.True(t, g.better(consensus.Candidate{Place: 1, Reaches: all}, cutOff), "the leader has lost its near follower")
+	cutOff.Reaches = []bool{true, true, false}
+	require.False(t, g.better(consensus.Candidate{Place: 1, Reaches: all}, cutOff), "the leader did not need its far follower")
 	g.flush[1] = 60 * millisecond
-	require.False(t, g.better(0, 1, all))
+	require.False(t, better(0, 1, all))
 	g.flush[1] = 63 * millisecond
-	require.True(t, g.better(0, 1, all))
+	require.True(t, better(0, 1, all))
 }

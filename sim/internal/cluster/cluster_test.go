@@ -73,7 +73,7 @@ func newFlawedRun(f flaw) *run {
 		r.adders = append(r.adders, a)
 	}
 	r.cluster.Bootstrap(5, consensus.Config{
-		First: raft.Snapshot{Index: 1, Term: 1}, Observer: r, Better: func(int, int, []bool) bool { return false },
+		First: raft.Snapshot{Index: 1, Term: 1}, Observer: r, Better: func(_, _ consensus.Candidate) bool { return false },
 	})
 	r.cluster.Watch(conduct.Config{
 		Raft: measuringConfig(0, 0, 0), Reached: func(conduct.Situation) {},

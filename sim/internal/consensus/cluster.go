@@ -102,9 +102,8 @@ type Config struct {
 	First    raft.Snapshot
 	Observer Observer
 
-	// Better reports whether the member at one place would be a clearly better leader than that at another one, given
-	// which members work.
-	Better func(one, than int, working []bool) bool
+	// Better reports whether one member would be a clearly better leader than another one.
+	Better func(one, than Candidate) bool
 	// InheritsPromises says that a restarted member must keep the promise of a lease that its previous process made.
 	InheritsPromises bool
 	ElectionTimeout  time.Duration // with which members are usually configured

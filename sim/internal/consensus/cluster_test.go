@@ -50,7 +50,7 @@ func clusterWithLeader(t *testing.T) (*cluster, *member) {
 		Process: func(place int) environment.Process { return w.members[place] },
 	})
 	config := Config{
-		Environment: w.Environment, Observer: w, Better: func(int, int, []bool) bool { return false },
+		Environment: w.Environment, Observer: w, Better: func(_, _ Candidate) bool { return false },
 		InheritsPromises: true, ElectionTimeout: electionTimeout,
 	}
 	var initial []raft.Member

@@ -15,6 +15,12 @@ import (
 // need some time to elect a leader, and to measure how fast they are.
 const SettleTime = 20 * time.Second
 
+// A Candidate is a member that might lead, with the members that could acknowledge its entries.
+type Candidate struct {
+	Place   int
+	Reaches []bool // by place, including its own
+}
+
 // leadership is the newest term that has had a leader.
 type leadership struct {
 	leader Member // nil: it stopped leading, and had a reason
@@ -74,23 +80,19 @@ func (j *Judge) stoppedLately(m Member) bool {
 
 // doesBetter reports whether a member is a faster leader with the members that the leader may have counted on. One with
 // mild trouble may still make another one faster, and the measurements of one that has just stopped are still in use.
-// A member also does better if it reaches a running member that the leader does not.
+// The leader's way to a majority may lead around the links that have had trouble.
 func (j *Judge) doesBetter(m, leader Member) bool {
-	for _, other := range j.members {
-		if other != leader && other.Node() != nil && !j.hasQuietLink(leader, other) && j.hasQuietLink(m, other) {
-			return true
-		}
-	}
 	for _, counts := range [...]func(Member) bool{
 		func(other Member) bool { return j.quietSince(other.LastTrouble(j.env.Now())) },
 		func(other Member) bool { return other.Node() != nil },
 		func(other Member) bool { return other.Node() != nil || j.stoppedLately(other) },
 	} {
-		counted := make([]bool, len(j.members))
-		for i, other := range j.members {
-			counted[i] = counts(other)
+		successor, incumbent := Candidate{Place: place(m)}, Candidate{Place: place(leader)}
+		for _, other := range j.members {
+			successor.Reaches = append(successor.Reaches, counts(other))
+			incumbent.Reaches = append(incumbent.Reaches, counts(other) && j.hasQuietLink(leader, other))
 		}
-		if j.config.Better(place(m), place(leader), counted) {
+		if j.config.Better(successor, incumbent) {
 			return true
 		}
 	}
@@ -113,7 +115,7 @@ func (j *Judge) Healthy(leader Member) bool {
 }
 
 func (j *Judge) hasQuietLink(a, b Member) bool {
-	return j.quietSince(max(j.env.Network.LastTrouble(place(a), place(b)), j.env.Network.LastTrouble(place(b), place(a))))
+	return a == b || j.quietSince(max(j.env.Network.LastTrouble(place(a), place(b)), j.env.Network.LastTrouble(place(b), place(a))))
 }
 
 // quietSince reports whether the last trouble is so long ago that a new term needs a reason.
@@ -125,8 +127,7 @@ func (j *Judge) reaches(leader Member, membership raft.Membership) bool {
 	healthy := 0
 	for _, voter := range membership.Members {
 		other := j.members[voter.ID-1]
-		there, back := j.env.Network.LastTrouble(place(leader), place(other)), j.env.Network.LastTrouble(place(other), place(leader))
-		if other == leader || j.quietSince(max(other.LastTrouble(j.env.Now()), there, back)) {
+		if other == leader || j.quietSince(other.LastTrouble(j.env.Now())) && j.hasQuietLink(leader, other) {
 			healthy++
 		}
 	}
