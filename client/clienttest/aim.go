@@ -21,7 +21,7 @@ type aim struct {
 	victim, successor *Copy
 	moment            string
 	held              []*request      // by the victim
-	loss              <-chan struct{} // closed when it loses or unlocks one of them
+	grantEnd          <-chan struct{} // closed when it loses or unlocks any lock
 
 	caught, overtaken, over chan struct{}
 }
@@ -107,7 +107,7 @@ func (r *Run) hurry(a *aim) {
 }
 
 func (a *aim) catch(c *Copy, moment string) {
-	a.victim, a.moment, a.held, a.loss = c, moment, c.run.holdings.heldBy(c), c.loss
+	a.victim, a.moment, a.held, a.grantEnd = c, moment, c.run.holdings.heldBy(c), c.grantEnd
 	if a.pauses {
 		c.pausedBy = a
 	}

@@ -85,7 +85,8 @@ func (c *Copy) roundTrip(ctx context.Context, what string, operation func(contex
 	return err
 }
 
-// travel lets the time pass that a request takes. With ShortPauses it arrives before its sender's lock can pass on.
+// travel lets the time pass that a request takes. With ShortPauses it arrives before a lost lock can pass on, but
+// it does race with an unlock that has not waited for it.
 func (c *Copy) travel(ctx context.Context) {
 	if !c.run.shortPauses {
 		time.Sleep(c.latency())

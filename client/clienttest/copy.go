@@ -1,6 +1,7 @@
 package clienttest
 
 import (
+	"context"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -22,11 +23,23 @@ type Copy struct {
 	crashed   chan time.Duration // gets the time until the restart
 	deadCalls atomic.Int64
 
+	connected  context.Context // until its process is gone
+	disconnect context.CancelFunc
+
 	// The run's mutex guards these.
 	pausedBy    *aim
 	clients     []*client.Client
 	connections []*connection
-	loss        chan struct{} // closed and replaced when it loses a lock, or gives one back
+	loss        broadcast // of a lock
+	grantEnd    broadcast // a loss or an unlock
+}
+
+// broadcast is closed and replaced each time that its event happens.
+type broadcast chan struct{}
+
+func (b *broadcast) send() {
+	close(*b)
+	*b = make(broadcast)
 }
 
 func (c *Copy) name() string { return fmt.Sprint("c", c.Number) }
@@ -51,12 +64,6 @@ func (c *Copy) currentClients() []*client.Client {
 	c.run.mutex.Lock()
 	defer c.run.mutex.Unlock()
 	return c.clients
-}
-
-// noteLoss needs the run's mutex.
-func (c *Copy) noteLoss() {
-	close(c.loss)
-	c.loss = make(chan struct{})
 }
 
 func (c *Copy) nextLoss() <-chan struct{} {

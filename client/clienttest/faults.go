@@ -205,12 +205,12 @@ func (f fault) crashHolder() {
 }
 
 func (f fault) resume(a *aim) {
-	var loss <-chan struct{}
+	var grantEnd <-chan struct{}
 	if f.run.shortPauses {
-		loss = a.loss // a client notices that before the servers grant the lock again
+		grantEnd = a.grantEnd // a client notices a loss before the servers grant the lock again
 	}
 	select {
-	case <-loss:
+	case <-grantEnd:
 	case <-a.overtaken:
 	case <-time.After(time.Duration(f.Lasts)):
 	case <-f.ctx.Done():

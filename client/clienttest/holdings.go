@@ -62,13 +62,14 @@ func (r *Run) noteStep(q *request, step clienthook.Step, token uint64, reason er
 	case step == clienthook.GivenBack || q.token == 0 || errors.Is(reason, client.ErrClosed):
 		h.requests = slices.Delete(h.requests, at, at+1)
 		if step == clienthook.GivenBack && q.isHeld() {
-			q.by.noteLoss()
+			q.by.grantEnd.send()
 			r.story.detail("%s unlocks %q", q.by.name(), q.name)
 		}
 	case !q.lost:
 		q.lost = true
 		h.losses++
-		q.by.noteLoss()
+		q.by.loss.send()
+		q.by.grantEnd.send()
 		r.story.highlight("%s loses %q with token %d: %v", q.by.name(), q.name, token, reason)
 	}
 }

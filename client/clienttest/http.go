@@ -19,7 +19,7 @@ import (
 // and writes to an httptest.ResponseRecorder. If it panics with http.ErrAbortHandler, the request fails.
 //
 // As on a real network, a request fails as soon as its context ends, and may still arrive afterwards. The handler's
-// context ends a little later.
+// context ends a little later, or after the copy has exited.
 func (c *Copy) RoundTripper(handler http.Handler) http.RoundTripper {
 	c.run.expectsCalls.Store(true)
 	return roundTripper{c, handler}
@@ -52,10 +52,12 @@ func (t roundTripper) RoundTrip(sent *http.Request) (*http.Response, error) {
 func (t roundTripper) serve(caller context.Context, w http.ResponseWriter, r *http.Request) (err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	defer context.AfterFunc(caller, func() {
+	hangUp := func() {
 		bubble.Sleep(ctx, time.Second)
 		cancel()
-	})()
+	}
+	defer context.AfterFunc(caller, hangUp)()
+	defer context.AfterFunc(t.from.connected, hangUp)()
 	defer func() {
 		if cause := recover(); cause == http.ErrAbortHandler {
 			err = io.ErrUnexpectedEOF

@@ -40,7 +40,8 @@ func (r *Run) newCopy(number int, options []client.Option) *Copy {
 }
 
 func (m *machine) boot(number int, options []client.Option) *Copy {
-	c := &Copy{Number: number, machine: m, crashed: make(chan time.Duration, 1), loss: make(chan struct{})}
+	c := &Copy{Number: number, machine: m, crashed: make(chan time.Duration, 1), loss: make(broadcast), grantEnd: make(broadcast)}
+	c.connected, c.disconnect = context.WithCancel(context.Background())
 	c.Client = m.run.cluster.newClient(m.host.Dial, append(c.ownOptions(), options...))
 	c.process = m.run.cluster.processOf(c.Client)
 	m.run.mutex.Lock()
@@ -127,6 +128,7 @@ func (c *Copy) exit() {
 }
 
 func (c *Copy) closeConnections() {
+	c.disconnect()
 	c.run.mutex.Lock()
 	connections := c.connections
 	c.run.mutex.Unlock()

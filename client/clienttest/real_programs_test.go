@@ -62,6 +62,17 @@ func TestUnguardedProgramsPassWithShortPauses(t *testing.T) {
 	}
 }
 
+func TestShortPausesDoNotHideAWriteThatTheUnlockHasNotWaitedFor(t *testing.T) {
+	t.Parallel()
+	detached := func(ctx context.Context, c *clienttest.Copy, _ *fence.Guard, operation func()) error {
+		go unchecked(ctx, c, nil, operation)
+		bubble.Sleep(ctx, time.Microsecond)
+		return nil
+	}
+	test := func(t *clienttest.Run) { counter(checkingContext, detached)(t, false) }
+	require.Contains(t, clienttest.Search(t, test, clienttest.ShortPauses(), clienttest.Seeds(1)), "updates were lost")
+}
+
 // httpCounter is a program with its own clients of lockd and of HTTP.
 func httpCounter(t *clienttest.Run, right bool) {
 	guard, count, added := fence.New(), 0, 0
@@ -90,7 +101,7 @@ func httpCounter(t *clienttest.Run, right bool) {
 		locks, err := client.New(t.Endpoints(), c.Dialer())
 		require.NoError(t, err)
 		web := &http.Client{Transport: c.RoundTripper(server), Timeout: 20 * time.Second}
-		go fetch(ctx, web, "WATCH", "") // a long poll holds nobody up
+		go fetch(context.WithoutCancel(ctx), &http.Client{Transport: web.Transport}, "WATCH", "") // holds nobody up
 		repeat(ctx, c, func() error {
 			return locks.Do(ctx, "counter", func(ctx context.Context) error {
 				next, err := fetch(ctx, web, http.MethodGet, "")

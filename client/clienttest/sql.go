@@ -66,7 +66,8 @@ type executor interface {
 
 // These tell what a statement does, because a program may begin and end a transaction by itself.
 var (
-	comment   = regexp.MustCompile(`(?s)/\*.*?\*/|--[^\n]*`)
+	text      = regexp.MustCompile(`(?s)'[^']*'|"[^"]*"|/\*.*?\*/|--[^\n]*`)
+	trigger   = regexp.MustCompile(`(?is)\bTRIGGER\b[^;]*\bBEGIN\b.*?;\s*END\b`)
 	reading   = regexp.MustCompile(`(?i)^\s*(SELECT\b|$)`)
 	beginning = regexp.MustCompile(`(?i)^\s*(BEGIN|START\s+TRANSACTION)\b`)
 	ending    = regexp.MustCompile(`(?i)(^|;)\s*(COMMIT|END|ROLLBACK)(\s+(TRANSACTION|WORK))?[\s;]*$`)
@@ -94,7 +95,7 @@ func (s *connection) call(ctx context.Context, statement string, do func(context
 }
 
 func (s *connection) serve(ctx context.Context, statement string, do func(context.Context, executor) error) error {
-	statement = comment.ReplaceAllString(statement, "")
+	statement = trigger.ReplaceAllString(text.ReplaceAllString(statement, ""), "")
 	err := s.beginSession(ctx, !reading.MatchString(statement))
 	if err == nil && s.tx != nil {
 		err = do(ctx, s.tx)
@@ -195,7 +196,7 @@ func (s *connection) Commit() error {
 	defer s.abort()
 	s.transaction = context.Background()
 	return s.call(s.transaction, "COMMIT", func(context.Context, executor) error {
-		defer s.endSession()
+		defer s.endSession() // now, because the answer may be held up
 		return s.tx.Commit()
 	})
 }

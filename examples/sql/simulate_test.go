@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -170,6 +171,20 @@ func TestAConnectorBehavesLikeItsServer(t *testing.T) {
 				require.NoError(t, err)
 			}
 			require.NoError(t, immediate.Commit())
+
+			session, err := db.Conn(ctx)
+			require.NoError(t, err)
+			for _, statement := range []string{
+				"BEGIN", "CREATE TRIGGER copies AFTER INSERT ON fence BEGIN DELETE FROM counter; END;", "ROLLBACK",
+				"BEGIN; INSERT INTO fence VALUES ('a--b', 1); COMMIT",
+			} {
+				_, err = session.ExecContext(ctx, statement)
+				require.NoError(t, err)
+				if strings.HasPrefix(statement, "CREATE") {
+					require.Error(t, db.QueryRow("SELECT name FROM sqlite_schema WHERE type = 'trigger'").Scan(&name), "it is not committed")
+				}
+			}
+			defer session.Close()
 
 			short, cancel := context.WithTimeout(ctx, 2*time.Second)
 			defer cancel()

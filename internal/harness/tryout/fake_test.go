@@ -41,6 +41,7 @@ type fakeDriver struct {
 	paused, killed bool
 	givenUp        bool // it has the lock, and does not believe so
 	firstName      string
+	pauses         int
 }
 
 func (s *fakeSystem) has(flaw string) bool { return slices.Contains(strings.Fields(s.flaws), flaw) }
@@ -184,10 +185,19 @@ func (d *fakeDriver) lock() *driver.Answer {
 }
 
 func (d *fakeDriver) Send(r driver.Request) { d.locked(func() { d.request, d.asked = r, time.Now() }) }
-func (d *fakeDriver) Resume()               { d.locked(func() { d.paused = false }) }
+func (d *fakeDriver) resetConnections()     {}
 
-func (d *fakeDriver) Running() bool     { return true }
-func (d *fakeDriver) resetConnections() {}
+func (d *fakeDriver) Running() (running bool) {
+	d.locked(func() { running = !d.killed })
+	return running
+}
+
+func (d *fakeDriver) Resume() {
+	d.locked(func() { d.paused = false })
+	if d.pauses++; d.pauses == 10 && d.has("exits-when-slow") {
+		d.Kill()
+	}
+}
 
 func (d *fakeDriver) Suspend() bool {
 	if d.has("stops-late") {

@@ -64,7 +64,7 @@ func (g *group) playRandomly(pace time.Duration, blames *Question, fault nemesis
 		p.locks = append(p.locks, g.clients[1].home)
 		p.locks[1].story = story{}
 	}
-	if g.expose(blames); blames == network && !g.connect(p.victims[0]) {
+	if g.expose(blames); blames == network && slices.ContainsFunc(p.victims, func(c *client) bool { return !g.connect(c) }) {
 		return
 	}
 	g.work = func() time.Duration { return g.draws.Exponential(pace) }

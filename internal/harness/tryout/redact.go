@@ -37,6 +37,9 @@ func NewRedactor(texts ...string) Redactor {
 		for _, pattern := range []*regexp.Regexp{inURL, inMySQL, inSetting, inArgument} {
 			for _, match := range pattern.FindAllStringSubmatch(text, -1) {
 				password := strings.Trim(match[2], `'"`)
+				if end := strings.IndexAny(password, `,'")`); pattern == inSetting && end > 0 {
+					known = append(known, password[:end]) // this may be where the setting ends
+				}
 				unescaped, _ := url.PathUnescape(password) // empty if it has no valid escapes
 				quoted, _ := json.Marshal(cmp.Or(unescaped, password))
 				known = append(known, password, unescaped, strings.Trim(string(quoted), `"`))

@@ -29,6 +29,12 @@ func TestAKnownPasswordIsHiddenInEachForm(t *testing.T) {
 	require.Equal(t, `xxxxx, xxxxx, "xxxxx", postgres, a`, r.Redact(`se%22cret, se"cret, "se\"cret", postgres, a`))
 }
 
+func TestAPasswordInAListOfSettingsIsKnown(t *testing.T) {
+	for _, text := range []string{"host:6379,password=s3cret,ssl=true", "Redis(password=s3cret)", `{"dsn":"host=h password=s3cret"}`} {
+		require.Equal(t, "AUTH xxxxx failed", NewRedactor(text).Redact("AUTH s3cret failed"), text)
+	}
+}
+
 func TestOnlyWholeAddressesAreReplaced(t *testing.T) {
 	require.Equal(t, []string{"redis://u:p@one/0,two", "db:63790 mydb:6379", "URL=one"}, replaceAddresses(
 		[]string{"redis://u:p@db:6379/0,[::1]:80", "db:63790 mydb:6379", "URL=db:6379"}, map[string]string{"db:6379": "one", "[::1]:80": "two"}))

@@ -44,8 +44,8 @@ func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
 		{"ignores-names", "100ms", "unguarded", "", ""},
 		{"keeps-its-name", "100ms", "unguarded", "", ""},
 		{"gives-up", "100ms 5s", "unguarded", "outage", "use --ttl 21s"},
-		{"queues", "2s", "unguarded", "", ""},        // a paused waiter reports an old grant
-		{"stops-late", "100ms", "unguarded", "", ""}, // its answer is written before the pause
+		{"queues", "2s", "unguarded", "", ""},             // a paused waiter reports an old grant
+		{"stops-late", "100ms", "unguarded", "pause", ""}, // its answer is written before the pause
 		{"retakes asks-server", "100ms", "pause unguarded", "", "must not take it again|While clients were paused|A client says"},
 		{"queues counts-from-receipt", "100ms", "pause unguarded", "", `holds the lock\n(After a pause|While|A client says)`},
 		{"believes", "100ms", "pause unguarded", "", "holds the lock\n(After a pause|While clients were paused)"},
@@ -91,6 +91,18 @@ func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestWaitersThatExitWhileTheyAreSlowGiveNoSample(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRun(fake("exits-when-slow"), boottime.Now)
+		defer r.stalls.start()()
+		defer func() { r.killAll(r.idle) }()
+		ctx, cancel := context.WithTimeout(t.Context(), 20*ttl)
+		defer cancel()
+		require.NoError(t, r.playAll(ctx, []situation{{play: killHolder(true), essential: true}}, 0))
+		require.Equal(t, "not tested", r.underFaults.of(crash).Word())
+	})
 }
 
 func TestARunLastsForItsDuration(t *testing.T) {

@@ -15,7 +15,8 @@ func scriptedSituations() []situation {
 		{name: "a holder is paused", play: (*group).pauseHolder, samples: 12},
 		{name: "a holder is paused while another comes and goes", play: (*group).pauseUnnoticed, samples: 3},
 		{name: "a waiter is paused", play: (*group).pauseWaiter, samples: 3},
-		{name: "a holder is killed", play: (*group).killHolder, samples: 8},
+		{name: "a holder is killed", play: killHolder(false), samples: 6},
+		{name: "a holder is killed, and its waiters are slow", play: killHolder(true), samples: 6},
 		{name: "a waiter is killed", play: (*group).killWaiter, samples: 3},
 	}
 }
@@ -174,7 +175,8 @@ func (g *group) unlockLate(former, holder, third *client) {
 	}
 }
 
-// pauseUnnoticed lets a paused holder find the lock free again. It must still know that it has lost it.
+// pauseUnnoticed lets a paused holder find the lock free again. It must still know that it has lost it. That is no
+// sample for a yes, because the library has had time to run its timers.
 func (g *group) pauseUnnoticed(holder, waiter, _ *client) {
 	if !g.queue(holder, waiter) {
 		return
@@ -185,8 +187,8 @@ func (g *group) pauseUnnoticed(holder, waiter, _ *client) {
 		g.unlock(waiter)
 	}
 	resume()
-	if overtaken && sleep(g.ctx, g.workTime()) {
-		g.judge(pause, !g.believes(holder), resumedGrant)
+	if overtaken && sleep(g.ctx, g.workTime()) && g.believes(holder) {
+		g.judge(pause, false, resumedGrant)
 	}
 }
 
@@ -206,20 +208,27 @@ func (g *group) pauseWaiter(holder, waiter, third *client) {
 	}
 }
 
-// killHolder has two waiters, which may race for the lock that it leaves behind.
-func (g *group) killHolder(holder, waiter, third *client) {
-	if !g.queue(holder, waiter) {
-		return
+// killHolder has two waiters, which may race for the lock that it leaves behind. Slow ones race for longer, but may
+// lose the lock without blame.
+func killHolder(slowWaiters bool) func(*group, *client, *client, *client) {
+	return func(g *group, holder, waiter, third *client) {
+		if !g.queue(holder, waiter) {
+			return
+		}
+		if g.request(third); !g.keeps(holder, g.draws.Between(0, g.workTime())) {
+			return
+		}
+		if slowWaiters {
+			g.noteLease(g.serveAfterCrash(holder, waiter, third))
+		} else {
+			g.noteLease(g.serveAfterCrash(holder))
+		}
 	}
-	g.request(third)
-	if !g.keeps(holder, g.draws.Between(0, g.workTime())) {
-		return
-	}
-	var slow []*client
-	if g.draws.Below(4) > 0 {
-		slow = []*client{waiter, third}
-	}
-	if lease := g.serveAfterCrash(holder, slow...); lease > g.longTime() {
+}
+
+// noteLease withdraws the answers that rest on the TTL if a dead holder has kept the lock for much longer.
+func (g *group) noteLease(lease time.Duration) {
+	if lease > g.longTime() {
 		remark := fmt.Sprintf("If the lock has a lease, it lasts %v or more. Set --ttl to it.", lease.Round(time.Second))
 		// This also counts if the lock has not come back, which has aborted the situation.
 		g.found = append(g.found, Answer{Question: renewal, Remark: remark, void: true}, Answer{Question: unguarded, void: true})
@@ -248,7 +257,9 @@ func (g *group) serveAfterCrash(victim *client, slow ...*client) (blocked time.D
 	for _, heal := range heals {
 		heal()
 	}
-	g.await(g.hasHolder)
+	if g.await(func() bool { return g.hasHolder() || g.waiter() == nil }); !g.hasHolder() && g.ctx.Err() == nil {
+		return 0 // the slow waiters have exited
+	}
 	blocked = g.now() - began
 	g.drain()
 	g.survived(1)
