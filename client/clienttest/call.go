@@ -36,7 +36,7 @@ func (c *Copy) call(ctx context.Context, what string, operation func(context.Con
 		time.Sleep(c.latency()) // a loop that ignores this error must not stop virtual time
 		return err
 	}
-	err := c.roundTrip(ctx, what, c.inTurn(operation))
+	err := c.roundTrip(ctx, what, nil, c.inTurn(operation))
 	if c.givesUp(ctx) {
 		return ctx.Err()
 	}
@@ -67,8 +67,8 @@ func (c *Copy) inTurn(operation func(context.Context) error) func(context.Contex
 	}
 }
 
-func (c *Copy) roundTrip(ctx context.Context, what string, operation func(context.Context) error) error {
-	c.travel(ctx)
+func (c *Copy) roundTrip(ctx context.Context, what string, abandoned <-chan struct{}, operation func(context.Context) error) error {
+	c.travel(abandoned)
 	if c.holdUp("with its " + what + " on its way"); c.hasExited() {
 		return errExited
 	}
@@ -85,16 +85,16 @@ func (c *Copy) roundTrip(ctx context.Context, what string, operation func(contex
 	return err
 }
 
-// travel lets the time pass that a request takes. With ShortPauses it arrives before a lost lock can pass on, but
-// it does race with an unlock that has not waited for it.
-func (c *Copy) travel(ctx context.Context) {
+// travel lets the time pass that a request takes. With ShortPauses it arrives as soon as its caller has abandoned
+// it, or has lost a lock. It does race with an unlock that has not waited for it.
+func (c *Copy) travel(abandoned <-chan struct{}) {
 	if !c.run.shortPauses {
 		time.Sleep(c.latency())
 		return
 	}
 	select {
 	case <-time.After(c.latency()):
-	case <-ctx.Done():
+	case <-abandoned:
 	case <-c.nextLoss():
 	}
 }
@@ -119,7 +119,7 @@ func (c *Copy) callAndAbandon(ctx context.Context, what string, operation func(c
 	failure := errExited // if the operation ends its goroutine
 	returned := c.background(func() {
 		defer ended()
-		failure = c.roundTrip(ctx, what, operation)
+		failure = c.roundTrip(ctx, what, ctx.Done(), operation)
 	})
 	select {
 	case <-returned:

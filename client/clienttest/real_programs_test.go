@@ -65,7 +65,7 @@ func TestUnguardedProgramsPassWithShortPauses(t *testing.T) {
 func TestShortPausesDoNotHideAWriteThatTheUnlockHasNotWaitedFor(t *testing.T) {
 	t.Parallel()
 	detached := func(ctx context.Context, c *clienttest.Copy, _ *fence.Guard, operation func()) error {
-		go unchecked(ctx, c, nil, operation)
+		go c.Call(ctx, func(context.Context) error { operation(); return nil })
 		bubble.Sleep(ctx, time.Microsecond)
 		return nil
 	}

@@ -35,8 +35,9 @@ func Duration(ofFaults time.Duration) Option { return func(s *simulation) { s.du
 // the function. It also starts again if it returns early without Finish, as a program may after it has lost its lock.
 func Crashes() Option { return func(s *simulation) { s.crashes = true } }
 
-// ShortPauses leaves out pauses beyond a lease, for a resource that can't check tokens. A pause then ends, and a
-// request arrives, before the lock passes on. A pass says nothing about longer pauses, which only a guard makes safe.
+// ShortPauses leaves out pauses beyond a lease, for a resource that can't check tokens. A pause then ends before the
+// lock passes on, and so does the delay of a request whose caller has lost the lock or has stopped waiting. A pass says
+// nothing about longer pauses and delays, which only a guard makes safe.
 func ShortPauses() Option { return func(s *simulation) { s.shortPauses = true } }
 
 type simulation struct {

@@ -95,7 +95,7 @@ func (s *connection) call(ctx context.Context, statement string, do func(context
 }
 
 func (s *connection) serve(ctx context.Context, statement string, do func(context.Context, executor) error) error {
-	statement = trigger.ReplaceAllString(text.ReplaceAllString(statement, ""), "")
+	statement = trigger.ReplaceAllString(text.ReplaceAllString(statement, " "), "")
 	err := s.beginSession(ctx, !reading.MatchString(statement))
 	if err == nil && s.tx != nil {
 		err = do(ctx, s.tx)

@@ -34,20 +34,26 @@ const (
 func NewRedactor(texts ...string) Redactor {
 	var known []string
 	for _, text := range texts {
-		for _, pattern := range []*regexp.Regexp{inURL, inMySQL, inSetting, inArgument} {
-			for _, match := range pattern.FindAllStringSubmatch(text, -1) {
-				password := strings.Trim(match[2], `'"`)
-				if end := strings.IndexAny(password, `,'")`); pattern == inSetting && end > 0 {
-					known = append(known, password[:end]) // this may be where the setting ends
-				}
-				unescaped, _ := url.PathUnescape(password) // empty if it has no valid escapes
-				quoted, _ := json.Marshal(cmp.Or(unescaped, password))
-				known = append(known, password, unescaped, strings.Trim(string(quoted), `"`))
-			}
+		// A setting may also end at one of these characters.
+		pieces := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(`,'")`, r) })
+		for _, piece := range append(pieces, text) {
+			known = append(known, passwordsIn(piece)...)
 		}
 	}
 	slices.SortFunc(known, func(a, b string) int { return len(b) - len(a) })
 	return Redactor{slices.DeleteFunc(known, func(password string) bool { return len(password) < minKnownLength })}
+}
+
+func passwordsIn(text string) (forms []string) {
+	for _, pattern := range []*regexp.Regexp{inURL, inMySQL, inSetting, inArgument} {
+		for _, match := range pattern.FindAllStringSubmatch(text, -1) {
+			password := strings.Trim(match[2], `'"`)
+			unescaped, _ := url.PathUnescape(password) // empty if it has no valid escapes
+			quoted, _ := json.Marshal(cmp.Or(unescaped, password))
+			forms = append(forms, password, unescaped, strings.Trim(string(quoted), `"`))
+		}
+	}
+	return forms
 }
 
 // Redact returns a text without passwords.

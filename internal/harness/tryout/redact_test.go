@@ -30,7 +30,9 @@ func TestAKnownPasswordIsHiddenInEachForm(t *testing.T) {
 }
 
 func TestAPasswordInAListOfSettingsIsKnown(t *testing.T) {
-	for _, text := range []string{"host:6379,password=s3cret,ssl=true", "Redis(password=s3cret)", `{"dsn":"host=h password=s3cret"}`} {
+	for _, text := range []string{
+		"host:6379,password=s3%63ret,ssl=true", "password=other,sentinelPassword=s3cret", "Redis(password=s3cret)", `{"dsn":"host=h password=s3cret"}`,
+	} {
 		require.Equal(t, "AUTH xxxxx failed", NewRedactor(text).Redact("AUTH s3cret failed"), text)
 	}
 }

@@ -258,7 +258,8 @@ func (g *group) serveAfterCrash(victim *client, slow ...*client) (blocked time.D
 		heal()
 	}
 	if g.await(func() bool { return g.hasHolder() || g.waiter() == nil }); !g.hasHolder() && g.ctx.Err() == nil {
-		return 0 // the slow waiters have exited
+		g.clients[0].home = nil // it may stay locked
+		return 0                // the slow waiters have exited
 	}
 	blocked = g.now() - began
 	g.drain()

@@ -80,20 +80,23 @@ func (j *Judge) stoppedLately(m Member) bool {
 
 // doesBetter reports whether a member is a faster leader with the members that the leader may have counted on. One with
 // mild trouble may still make another one faster, and the measurements of one that has just stopped are still in use.
-// The leader's way to a majority may lead around the links that have had trouble.
+// The leader's way to a majority may lead around links that have had trouble. The one between the two works for both,
+// or for neither.
 func (j *Judge) doesBetter(m, leader Member) bool {
 	for _, counts := range [...]func(Member) bool{
 		func(other Member) bool { return j.quietSince(other.LastTrouble(j.env.Now())) },
 		func(other Member) bool { return other.Node() != nil },
 		func(other Member) bool { return other.Node() != nil || j.stoppedLately(other) },
 	} {
-		successor, incumbent := Candidate{Place: place(m)}, Candidate{Place: place(leader)}
-		for _, other := range j.members {
-			successor.Reaches = append(successor.Reaches, counts(other))
-			incumbent.Reaches = append(incumbent.Reaches, counts(other) && j.hasQuietLink(leader, other))
-		}
-		if j.config.Better(successor, incumbent) {
-			return true
+		for _, linked := range [...]bool{false, true} {
+			successor, incumbent := Candidate{Place: place(m)}, Candidate{Place: place(leader)}
+			for _, other := range j.members {
+				successor.Reaches = append(successor.Reaches, counts(other) && (linked || other != leader || j.hasQuietLink(m, leader)))
+				incumbent.Reaches = append(incumbent.Reaches, counts(other) && (linked && other == m || j.hasQuietLink(leader, other)))
+			}
+			if j.config.Better(successor, incumbent) {
+				return true
+			}
 		}
 	}
 	return false
