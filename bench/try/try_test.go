@@ -66,8 +66,7 @@ func TestTheClientsOfLockdRaiseNoAlarmInTenMinutesOnBusyCores(t *testing.T) {
 			t.Parallel()
 			command := fmt.Sprintf(driver, strings.Join(cluster.Endpoints(), " "), strings.Join(cluster.HTTPEndpoints(), ",http://"))
 			crash := fault(t, func() { assert.NoError(t, servers.Crash(t.Context(), cluster)) })
-			// On busy cores a restart may outlast the lease, and is then no sample of outage.
-			flags := append(proxying(slices.Concat(cluster.Endpoints(), cluster.HTTPEndpoints())...), crash, crash, crash, "--duration=200s")
+			flags := append(proxying(slices.Concat(cluster.Endpoints(), cluster.HTTPEndpoints())...), crash, "--duration=200s")
 			for i := range 3 {
 				answers, output := try(t, command, append(flags, seed(i))...)
 				t.Log(output)

@@ -56,6 +56,9 @@ func (s *fakeSystem) locked(do func()) {
 func (s *fakeSystem) runFault(command string) error {
 	down, err := time.ParseDuration(command)
 	s.locked(func() {
+		if s.has("slow-restarts") && s.faults < 2 {
+			down = 5 * time.Second
+		}
 		s.downUntil, s.faults = time.Now().Add(down), s.faults+1
 		if s.has("forgets") {
 			clear(s.locks)

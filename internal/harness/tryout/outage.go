@@ -3,6 +3,7 @@ package tryout
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -10,17 +11,22 @@ import (
 	"lockd/internal/harness/trace"
 )
 
-func serversFail(command string) situation {
-	play := func(g *group, holder, waiter, third *client) { g.breakServers(command, holder, waiter, third) }
+// outageAttempts is how often a fault command runs until it gives an answer. A restart may outlast the lease by chance.
+const outageAttempts = 3
+
+func serversFail(command string, attempts int) situation {
+	play := func(g *group, holder, waiter, third *client) {
+		g.breakServers(command, attempts, holder, waiter, third)
+	}
 	return situation{name: "the servers fail", play: play, essential: true}
 }
 
-func (g *group) breakServers(command string, holder, waiter, third *client) {
+func (g *group) breakServers(command string, attempts int, holder, waiter, third *client) {
 	if !g.queue(holder, waiter) {
 		return
 	}
 	g.ifStuck = Answer{Question: recovery, Remark: notRecovered}
-	exclusive := g.watchFault(command, holder, third)
+	exclusive, whyUntested := g.watchFault(command, holder, third)
 	g.serveAll()
 	for _, c := range g.clients {
 		g.request(c)
@@ -33,6 +39,11 @@ func (g *group) breakServers(command string, holder, waiter, third *client) {
 	sleep(g.ctx, g.TTL) // sessions that have barely survived the fault may still end
 	if g.renews {
 		g.renewAgain(holder, waiter)
+	}
+	if whyUntested != "" && attempts > 1 && g.ctx.Err() == nil {
+		g.sequels = append(g.sequels, serversFail(command, attempts-1))
+	} else {
+		g.remark(outage, "%s", whyUntested)
 	}
 }
 
@@ -66,7 +77,7 @@ func (r *run) demandAllFaults() {
 }
 
 // watchFault runs a fault command, and waits for a second grant until a TTL after its end.
-func (g *group) watchFault(command string, holder, third *client) (exclusive bool) {
+func (g *group) watchFault(command string, holder, third *client) (exclusive bool, whyUntested string) {
 	began := g.now()
 	running, awaitEnd := g.startFault(command)
 	overtaken := g.granted(running) != nil
@@ -77,7 +88,7 @@ func (g *group) watchFault(command string, holder, third *client) (exclusive boo
 	if overtaken && g.now()-began < g.margin() {
 		g.judge(outage, false, forgotten)
 		awaitEnd()
-		return false
+		return false, ""
 	}
 	withinTTL := overtaken && g.heldFor(holder) < g.TTL*9/10
 	holder.Send(driver.Held)
@@ -88,15 +99,15 @@ func (g *group) watchFault(command string, holder, third *client) (exclusive boo
 	case believes && overtaken:
 		g.judge(outage, false, unnoticedExpiry)
 	case !believes && !overtaken:
-		g.remark(outage, "After the fault, nobody had the lock. Either the servers were not back yet, or the holder's "+
-			"check failed on an old connection and needs a retry.")
+		return false, "After the fault, nobody had the lock. Either the servers were not back yet, or the holder's " +
+			"check failed on an old connection and needs a retry."
 	case !believes && (withinTTL || took > g.TTL/4):
-		g.remark(outage, "The holder lost the lock and knew it, but its lease may have been over. To see whether the "+
+		return false, fmt.Sprintf("The holder lost the lock and knew it, but its lease may have been over. To see whether the "+
 			"servers forget a lock, use --ttl %v.", max(4*took, 2*g.TTL).Truncate(time.Second)+time.Second)
 	default:
-		return true
+		return true, ""
 	}
-	return false
+	return false, ""
 }
 
 func (g *group) startFault(command string) (running context.Context, awaitEnd func() (took time.Duration)) {

@@ -110,7 +110,7 @@ func (r *run) playRound(ctx context.Context, first bool) error {
 	for _, command := range r.Faults {
 		if err == nil && r.Answers.of(recovery).No == 0 && (first || r.Log.Now() < r.Duration) {
 			r.killAll(r.idle[MinClients:]) // their broken connections would spoil later situations
-			err = r.playAll(ctx, []situation{serversFail(command)}, 0)
+			err = r.playAll(ctx, []situation{serversFail(command, outageAttempts)}, 0)
 		}
 	}
 	return err

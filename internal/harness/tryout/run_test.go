@@ -44,6 +44,7 @@ func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
 		{"ignores-names", "100ms", "unguarded", "", ""},
 		{"keeps-its-name", "100ms", "unguarded", "", ""},
 		{"gives-up", "100ms 5s", "unguarded", "outage", "use --ttl 21s"},
+		{"slow-restarts", "100ms", "unguarded", "", ""},
 		{"queues", "2s", "unguarded", "", ""},             // a paused waiter reports an old grant
 		{"stops-late", "100ms", "unguarded", "pause", ""}, // its answer is written before the pause
 		{"retakes asks-server", "100ms", "pause unguarded", "", "must not take it again|While clients were paused|A client says"},
