@@ -36,8 +36,8 @@ func Duration(ofFaults time.Duration) Option { return func(s *simulation) { s.du
 func Crashes() Option { return func(s *simulation) { s.crashes = true } }
 
 // ShortPauses leaves out pauses beyond a lease, for a resource that can't check tokens. A pause then ends before the
-// lock passes on, and so does the delay of a request whose caller has lost the lock or has stopped waiting. A pass says
-// nothing about longer pauses and delays, which only a guard makes safe.
+// lock passes on, and so does the delay of a request whose caller has lost the lock, or of an SQL or HTTP request whose
+// context has ended. A pass says nothing about longer pauses and delays, which only a guard makes safe.
 func ShortPauses() Option { return func(s *simulation) { s.shortPauses = true } }
 
 type simulation struct {

@@ -101,16 +101,16 @@ func (r *run) playRounds(ctx context.Context) error {
 
 // playRound puts the servers' faults last, because the servers may not recover.
 func (r *run) playRound(ctx context.Context, first bool) error {
-	deadline := r.Log.Now() + roundTTLs*r.TTL
+	deadline, attempts := r.Log.Now()+roundTTLs*r.TTL, outageAttempts
 	if !first {
-		deadline = min(deadline, r.Duration)
+		deadline, attempts = min(deadline, r.Duration), 1
 		defer func(skipped int) { r.Skipped = skipped }(r.Skipped)
 	}
 	err := r.playAll(ctx, r.drawRound(first), deadline)
 	for _, command := range r.Faults {
 		if err == nil && r.Answers.of(recovery).No == 0 && (first || r.Log.Now() < r.Duration) {
 			r.killAll(r.idle[MinClients:]) // their broken connections would spoil later situations
-			err = r.playAll(ctx, []situation{serversFail(command, outageAttempts)}, 0)
+			err = r.playAll(ctx, []situation{serversFail(command, attempts)}, 0)
 		}
 	}
 	return err
