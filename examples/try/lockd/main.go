@@ -6,14 +6,25 @@ import (
 	"encoding/json"
 	"fmt"
 	"log"
+	"net"
 	"os"
+	"slices"
 	"time"
 
 	"lockd/client"
 )
 
+// dialGiven keeps the client from following the leader to its own address, past the proxies of chaos try. The other
+// servers then relay its calls.
+func dialGiven(ctx context.Context, address string) (net.Conn, error) {
+	if !slices.Contains(os.Args[1:], address) {
+		return nil, fmt.Errorf("%s is not among the arguments", address)
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", address)
+}
+
 func main() {
-	c, err := client.New(os.Args[1:])
+	c, err := client.New(os.Args[1:], client.WithDialer(dialGiven))
 	if err != nil {
 		log.Fatal(err)
 	}
