@@ -1,4 +1,4 @@
-// Lockd is a driver of chaos try for the Go client. Its arguments are the servers, such as 127.0.0.1:7400.
+// Lockd is a driver of chaos try for the Go client. Its arguments are TCP addresses, such as 127.0.0.1:7400.
 package main
 
 import (
@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"lockd/client"
@@ -17,7 +18,7 @@ import (
 // dialGiven keeps the client from following the leader to its own address, past the proxies of chaos try. The other
 // servers then relay its calls.
 func dialGiven(ctx context.Context, address string) (net.Conn, error) {
-	if !slices.Contains(os.Args[1:], address) {
+	if !slices.Contains(strings.Split(strings.Join(os.Args[1:], ","), ","), address) {
 		return nil, fmt.Errorf("%s is not among the arguments", address)
 	}
 	return new(net.Dialer).DialContext(ctx, "tcp", address)

@@ -14,6 +14,7 @@ import (
 // outageAttempts is how often a fault command runs until it gives an answer. A restart may outlast the lease by chance.
 const outageAttempts = 3
 
+// serversFail with no attempts is a further sample, which says nothing if it gives no answer.
 func serversFail(command string, attempts int) situation {
 	play := func(g *group, holder, waiter, third *client) {
 		g.breakServers(command, attempts, holder, waiter, third)
@@ -42,7 +43,7 @@ func (g *group) breakServers(command string, attempts int, holder, waiter, third
 	}
 	if whyUntested != "" && attempts > 1 && g.ctx.Err() == nil {
 		g.sequels = append(g.sequels, serversFail(command, attempts-1))
-	} else {
+	} else if attempts > 0 {
 		g.remark(outage, "%s", whyUntested)
 	}
 }

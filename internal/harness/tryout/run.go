@@ -103,7 +103,7 @@ func (r *run) playRounds(ctx context.Context) error {
 func (r *run) playRound(ctx context.Context, first bool) error {
 	deadline, attempts := r.Log.Now()+roundTTLs*r.TTL, outageAttempts
 	if !first {
-		deadline, attempts = min(deadline, r.Duration), 1
+		deadline, attempts = min(deadline, r.Duration), 0
 		defer func(skipped int) { r.Skipped = skipped }(r.Skipped)
 	}
 	err := r.playAll(ctx, r.drawRound(first), deadline)
