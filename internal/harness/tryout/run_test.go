@@ -110,9 +110,13 @@ func TestARunLastsForItsDuration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := fake("queues")
 		config.Duration = 10 * time.Minute
+		began, lastSituation := time.Now(), time.Duration(0)
+		config.Progress = func(string) { lastSituation = time.Since(began) }
 		result, err := Run(t.Context(), config)
 		require.NoError(t, err)
-		require.InDelta(t, 605, result.Log.Now().Seconds(), 5)
+		require.Less(t, lastSituation, config.Duration, "no situation begins after the duration")
+		require.GreaterOrEqual(t, result.Log.Now(), config.Duration)
+		require.Less(t, result.Log.Now()-lastSituation, 10*ttl, "the run only finishes the situations that have begun")
 		require.Equal(t, "unguarded", with(result, "no"))
 		require.Equal(t, "network outage recovery", with(result, "not tested"))
 	})
