@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"lockd/internal/harness/evidence"
 	"lockd/internal/harness/trace"
 	"lockd/linearizability"
 	"lockd/schedule"
@@ -95,6 +96,7 @@ type Report struct {
 	Simulated  time.Duration
 	Faults     [schedule.Faults]Count // by kind; the array grows when a release adds a kind
 	Probes     []Probe
+	Evidence   evidence.Run // for chaos: no other module can name its type
 
 	Strikes []schedule.Strike       // if Config.Record
 	History linearizability.History // if Config.History

@@ -179,6 +179,7 @@ func (m *member) whyNoVoter() string {
 // the other oracles what the log begins with.
 func (o *orchestrator) checkDecision(m *member, out formation.Output) {
 	w, target := o.world, out.Target
+	w.CountChecked(probe.Admissions)
 	bootstraps := target == nil || !target.Joins()
 	switch {
 	case bootstraps && !o.initializes:

@@ -104,6 +104,7 @@ func Run(config Config) (report Report) {
 	w.checkFinalState()
 	switch {
 	case w.converged():
+		w.CountChecked(probe.Healings)
 		w.awaitUpgrade()
 	case destroyed:
 		w.checkDamageNoticed()

@@ -50,6 +50,7 @@ func runBare(config Config) (report Report) {
 		report = Report{Seed: config.Seed, Probes: reportOf(&hits)}
 		report.setVerdict(w.Environment, recover())
 		report.setEvents(w.Environment)
+		report.Evidence.Checks = oracle.Checks(w.Environment, oracle.Name(config.Judge))
 		if config.Until != 0 {
 			report.State = w.State()
 		}

@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
 
+	"lockd/internal/harness/evidence"
 	"lockd/internal/harness/trace"
 	"lockd/schedule"
 	"lockd/sim/internal/environment"
@@ -39,6 +41,7 @@ func (r *Report) setEvents(e *environment.Environment) {
 
 func (w *world) report(r *Report) {
 	r.setEvents(w.Environment)
+	r.Evidence.Checks = oracle.Checks(w.Environment, oracle.Name(w.config.Judge))
 	r.Operations, r.Probes = uint64(len(w.history.Operations)), reportOf(&w.probes)
 	r.Grants, r.Releases, r.Contended, r.ByShape = w.grants, w.releases, w.contended, w.byShape
 	for _, c := range w.clients {
@@ -99,6 +102,9 @@ func (r *Report) setVerdict(e *environment.Environment, cause any) {
 		if panicsInProduct(message, string(debug.Stack())) {
 			r.Verdict, r.Oracle, r.Message = Unsafe, Assertion, message
 		}
+	}
+	if r.Verdict != Pass {
+		r.Evidence.Location = cmp.Or(e.FailedAt, evidence.Locate(string(debug.Stack())))
 	}
 	switch {
 	case r.Message == "":

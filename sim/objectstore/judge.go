@@ -3,10 +3,12 @@ package objectstore
 import (
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"slices"
 
 	"lockd/fence"
 	"lockd/fence/objectfence"
+	"lockd/internal/harness/evidence"
 	"lockd/sim"
 )
 
@@ -78,8 +80,11 @@ type judge struct {
 	clock   int        // counts the beginnings and returns of calls
 	objects map[string]*history
 
-	fired   sim.Oracle
-	message string
+	fired    sim.Oracle
+	message  string
+	location string
+
+	checked struct{ stores, changes, reads, refusals, requests, calls uint64 }
 }
 
 func newJudge(only sim.Oracle) *judge { return &judge{only: only, objects: map[string]*history{}} }
@@ -88,7 +93,26 @@ func (j *judge) fail(oracle sim.Oracle, format string, arguments ...any) {
 	muted := j.only != "" && oracle != j.only && slices.Contains(judges, oracle)
 	if j.fired == "" && !muted {
 		j.fired, j.message = oracle, fmt.Sprintf(format, arguments...)
+		j.location = evidence.Locate(string(debug.Stack()))
 	}
+}
+
+// evidence returns where an oracle has fired, and how much the selected ones have checked.
+func (j *judge) evidence() evidence.Run {
+	run := evidence.Run{Location: j.location}
+	add := func(oracle sim.Oracle, subject string, count uint64) {
+		if j.only == "" || j.only == oracle {
+			run.Checks = append(run.Checks, evidence.Check{Oracle: string(oracle), Promise: guarantees[oracle], Subject: subject, Count: count})
+		}
+	}
+	add(lostUpdate, "changes of objects", j.checked.changes)
+	add(lateWrite, "changes of objects", j.checked.changes)
+	add(staleRead, "reads of objects", j.checked.reads)
+	add(refusedWrite, "refused writes", j.checked.refusals)
+	add(needlessWrite, "writes of objects", j.checked.stores)
+	add(backsOff, "requests to the store", j.checked.requests)
+	add(sim.Liveness, "calls of a guard", j.checked.calls)
+	return run
 }
 
 func (j *judge) object(key string) *history {
@@ -106,6 +130,7 @@ func (j *judge) began(c *call) {
 
 // stored looks at the document after the store has carried out a request of a call.
 func (j *judge) stored(c *call, document string) {
+	j.checked.stores++
 	h := j.object(c.key)
 	c.wrote = true
 	if c.verb == verbReadShared && c.token == h.readToken {
@@ -115,6 +140,7 @@ func (j *judge) stored(c *call, document string) {
 	if document == old {
 		return
 	}
+	j.checked.changes++
 	switch {
 	case c.verb != verbWrite || document != c.document:
 		j.fail(lostUpdate, "%v replaces %q by %q", c, old, document)
@@ -134,6 +160,7 @@ func (j *judge) stored(c *call, document string) {
 
 // returned looks at what the guard tells its caller.
 func (j *judge) returned(c *call, err error) {
+	j.checked.calls++
 	j.clock++
 	c.returned = j.clock
 	switch {
@@ -142,6 +169,7 @@ func (j *judge) returned(c *call, err error) {
 	case err == nil && c.verb == verbWrite && !c.effective:
 		j.fail(lostUpdate, "%v is acknowledged, and has not taken effect", c)
 	case err != nil && c.verb == verbWrite && !errors.Is(err, objectfence.ErrUnknownOutcome):
+		j.checked.refusals++
 		c.refusal = err
 		j.checkRefusal(c)
 	}
@@ -151,6 +179,7 @@ func (j *judge) returned(c *call, err error) {
 }
 
 func (j *judge) checkRead(c *call) {
+	j.checked.reads++
 	h := j.object(c.key)
 	if held := h.documents[len(c.before.documents)-1:]; !slices.Contains(held, c.document) {
 		j.fail(staleRead, "%v returns %q, and during the call the object held %q", c, c.document, held)

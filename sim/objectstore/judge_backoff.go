@@ -42,6 +42,7 @@ func (p *pace) writes(key string) {
 
 // sent looks at the time of a request.
 func (j *judge) sent(p *pace, now time.Duration, method string) {
+	j.checked.requests++
 	if now < p.notBefore {
 		j.fail(backsOff, "%v was throttled, and sends a %s %v too soon", p.of, method, p.notBefore-now)
 	}

@@ -138,6 +138,7 @@ func (w *world) finish() sim.Report {
 	r := w.report
 	r.Seed, r.Hash, r.Simulated = w.config.Seed, uint64(w.hash), w.now
 	r.Verdict, r.Oracle, r.Message = verdict(w.judge.fired), w.judge.fired, w.judge.message
+	r.Evidence = w.judge.evidence()
 	r.Grants, r.Releases = uint64(w.lock.token), w.lock.releases
 	if w.config.Clients > 1 {
 		r.Contended = r.Grants

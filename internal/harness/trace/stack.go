@@ -10,7 +10,7 @@ import (
 var frame = regexp.MustCompile(`(?m)^lockd/((?:\S+/)?)(\w+)\.(\S+)\(.*\)\n\t\S*/([^/\s]+:\d+)`)
 
 // reporter matches the functions that only pass a failure on.
-var reporter = regexp.MustCompile(`(^|\.)([fF]ail|assert|assertf|must|Violated|func\d+)$`)
+var reporter = regexp.MustCompile(`(^|\.)([fF]ail|assert|assertf|must|[vV]iolated|func\d+)$`)
 
 // Functions returns the functions of this module in a printed stack, innermost first, each with its file and line.
 // If the stack is that of a panic, it begins where the first panic was raised.

@@ -10,6 +10,7 @@ import (
 	"lockd/sim/internal/conduct"
 	"lockd/sim/internal/consensus"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/probe"
 )
 
 // The oracles of this package, beside those of consensus and conduct. Package sim states what each one demands.
@@ -114,6 +115,7 @@ func (w *World) Run() {
 	}
 	goal := w.judge.LastCommitted() + 1
 	w.runUntil(w.faultsEnd+healingTimeouts*w.knobs.raft.ElectionTimeout, func() bool { return w.allHaveApplied(goal) })
+	w.CountChecked(probe.Healings)
 	if !w.allHaveApplied(goal) {
 		w.fail(Liveness, "%d election timeouts after the last fault, not all members have applied entry %d", healingTimeouts, goal)
 	}

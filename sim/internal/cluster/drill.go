@@ -39,6 +39,7 @@ func (m *Member) drill() {
 	}
 	if d.credit -= work; err != nil {
 		m.env.Log().AddSteps(d.series.Steps)
+		m.env.FailedAt = d.series.FailedAt
 		m.cluster.fail(consensus.Recovery, "in a drill of the log of server %d: %v", m.id, err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"lockd/schedule"
 	"lockd/sim/disk"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/probe"
 	"lockd/wal"
 )
 
@@ -106,6 +107,7 @@ func (m *Member) checkScrubReport(err error) {
 		m.scrubber.mustFind = nil
 		return
 	}
+	m.env.CountChecked(probe.ScrubbedDamage)
 	var damage *wal.DamageError
 	if !errors.As(err, &damage) {
 		m.cluster.fail(Scrubbing, "a scrub of server %d can't read its disk: %v", m.id, err)

@@ -7,6 +7,7 @@ import (
 
 	"lockd/raft"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/probe"
 )
 
 // Oracle names a check. Package sim states what each one demands.
@@ -203,6 +204,7 @@ func (c *Monitor) AfterStep(m Member) {
 
 // AfterDrain checks what a member writes and sends, and that it wants its next Timeout early enough.
 func (c *Monitor) AfterDrain(m Member, status *raft.Status, record *raft.Record, send []raft.Envelope) {
+	c.env.CountChecked(probe.Outputs)
 	v := c.view(m.ID())
 	before := v.status
 	v.status = *status
@@ -234,6 +236,7 @@ func (c *Monitor) AfterDrain(m Member, status *raft.Status, record *raft.Record,
 }
 
 func (c *Monitor) checkSent(v *view, to raft.ID, message raft.Message) {
+	c.env.CountChecked(probe.Messages)
 	c.checkAnswer(v, to, message)
 	c.checkSize(v, message)
 	switch m := message.(type) {

@@ -1,6 +1,9 @@
 package consensus
 
-import "lockd/raft"
+import (
+	"lockd/raft"
+	"lockd/sim/internal/probe"
+)
 
 // damagedLog is what a member's disk held before it was damaged. Until the log is as long again, the member must count
 // as holding this: when it votes, and when the disks that hold an entry are counted.
@@ -14,6 +17,7 @@ type damagedLog struct {
 // CheckRecovered compares what a member finds on its disk with what it was told is durable. Fresh means that the damage
 // was found just now; a process that exited early may have found it before.
 func (j *Judge) CheckRecovered(m Member, stored *raft.Stored, fresh bool) {
+	j.env.CountChecked(probe.Recoveries)
 	v := j.view(m)
 	doubts := stored.Damage != nil && stored.Damage.Doubt
 	if v.rollback != nil && v.rollback.unread {

@@ -7,6 +7,7 @@ import (
 	"lockd/raft"
 	"lockd/sim/draw"
 	"lockd/sim/internal/environment"
+	"lockd/sim/internal/probe"
 )
 
 // checkLogEvery is the number of drains after which a node checks its costly invariants.
@@ -116,6 +117,7 @@ func (j *Judge) view(m Member) *memberView { return &j.views[place(m)] }
 
 // AfterStep checks a member after each step.
 func (j *Judge) AfterStep(m Member) {
+	j.env.CountChecked(probe.Steps)
 	node, v := m.Node(), j.view(m)
 	term := node.Term()
 	if term < v.term {
@@ -141,6 +143,7 @@ func (j *Judge) AfterStep(m Member) {
 
 // checkElected checks a new leader: it is the only one of its term, and its log has every committed entry.
 func (j *Judge) checkElected(m Member, term raft.Term) {
+	j.env.CountChecked(probe.Elections)
 	j.env.Tell("server %d leads term %d", m.ID(), term)
 	self := raft.Member{ID: m.ID(), Incarnation: m.Incarnation()}
 	if other, led := j.leaders[term]; led && other != self {
@@ -158,6 +161,7 @@ func (j *Judge) checkElected(m Member, term raft.Term) {
 	if last < status.First {
 		return
 	}
+	j.env.CountChecked(probe.LeaderLogs)
 	entries := m.Node().Entries(last)
 	if status.Last < last || len(entries) == 0 || entries[0].Term != j.at(last).term {
 		j.fail(Completeness, "server %d leads term %d without entry %d, which is committed", m.ID(), term, last)
@@ -245,6 +249,7 @@ func (j *Judge) checkApplied(m Member, from, to raft.Index) {
 func (j *Judge) checkEntry(m Member, e *raft.Entry) {
 	content := draw.NewDigest().Word(uint64(e.Kind)).Word(uint64(e.Time)).Bytes(e.Data)
 	if e.Index <= j.LastCommitted() {
+		j.env.CountChecked(probe.AppliedEntries)
 		first := j.at(e.Index)
 		if first.term != e.Term || first.content != content {
 			j.fail(Matching, "server %d applies another entry %d than was committed: of term %d, not %d", m.ID(), e.Index, e.Term, first.term)

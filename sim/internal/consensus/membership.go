@@ -6,6 +6,7 @@ import (
 
 	"lockd/raft"
 	"lockd/schedule"
+	"lockd/sim/internal/probe"
 )
 
 // memberships are those that the judge has read from the entries. It asks no member who belongs to the cluster.
@@ -131,6 +132,7 @@ func (j *Judge) checkRemoved(m Member, since raft.Index) {
 	if since == 0 {
 		return
 	}
+	j.env.CountChecked(probe.Removals)
 	j.observer.Reached(RemovalTold)
 	if since > j.LastCommitted() {
 		j.fail(Removal, "server %d believes that it was removed as of entry %d, and entries up to %d are committed", m.ID(), since, j.LastCommitted())

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"lockd/raft"
+	"lockd/sim/internal/probe"
 )
 
 // These checks look at each message as it is sent or received. What a message promises must be on the sender's disk.
@@ -46,6 +47,7 @@ func (j *Judge) CheckSent(m Member, envelope raft.Envelope) {
 	case *raft.Chunk:
 		j.noteSnapshotSent(m, envelope.To, s)
 	case *raft.Appended:
+		j.env.CountChecked(probe.Acknowledgments)
 		if disk.term < s.Term || s.Match > disk.last() {
 			j.fail(Durability, "server %d acknowledges entry %d in term %d, which is not on its disk", m.ID(), s.Match, s.Term)
 			return
@@ -152,6 +154,7 @@ func (j *Judge) notePreVoteRequest(m Member, asked preVoteRequest) {
 }
 
 func (j *Judge) checkPreVoteGranted(m Member, asked preVoteRequest) {
+	j.env.CountChecked(probe.PreVotes)
 	switch j.view(m).stickiness.mustRefuse[asked] {
 	case Loyalty:
 		j.fail(Loyalty, "server %d, which hears from a leader, would vote for server %d", m.ID(), asked.by)

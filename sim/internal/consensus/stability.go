@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"lockd/raft"
+	"lockd/sim/internal/probe"
 )
 
 // A healthy leader keeps its post. Clients get no answers during an election, so each one needs a reason: there was
@@ -53,6 +54,7 @@ func (j *Judge) noteLeadershipEnd(m Member) {
 
 // CheckReplacement checks a member that campaigns although the leader is healthy.
 func (j *Judge) CheckReplacement(m Member, term raft.Term) {
+	j.env.CountChecked(probe.Replacements)
 	leader := j.leadership.leader
 	switch told := j.view(m).toldToCampaign == j.leadership.term; {
 	case !told && j.missedElection(m, leader):

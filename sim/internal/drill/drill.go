@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockd/internal/harness/evidence"
 	"lockd/internal/harness/trace"
 	"lockd/raft"
 	"lockd/sim/disk"
@@ -24,7 +25,8 @@ import (
 
 // Series is the drills of one run. They share what they know about how rare each operation is.
 type Series struct {
-	Steps *trace.Steps // of the next drill; nil: they are not recorded
+	FailedAt string       // the location of the check or assertion that has ended a drill
+	Steps    *trace.Steps // of the next drill; nil: they are not recorded
 
 	draws  draw.Draws
 	seen   [sites]uint16
@@ -112,6 +114,9 @@ func (d *drill) run(begin func()) (work int64, err error) {
 			err = errors.New(cause)
 		default:
 			panic(cause)
+		}
+		if err != nil {
+			d.watch.series.FailedAt = evidence.Locate(string(debug.Stack()))
 		}
 		work = d.watch.work
 	}()

@@ -18,6 +18,7 @@ import (
 	"lockd/schedule"
 	"lockd/sim/agenda"
 	"lockd/sim/draw"
+	"lockd/sim/internal/probe"
 )
 
 // MaxMembers bounds the members of a run.
@@ -65,6 +66,8 @@ type Process interface {
 // Environment is the surroundings of one run.
 type Environment struct {
 	Network Network
+	// FailedAt is the location of a failed check that is no longer on the stack when the run ends, as in a drill.
+	FailedAt string
 
 	config Config
 	now    time.Duration
@@ -76,6 +79,7 @@ type Environment struct {
 	accidents map[accident]bool // that the schedule names; nil: accidents are drawn
 	strikes   []schedule.Strike
 	counts    [schedule.Faults]Count
+	checked   probe.Hits // by probe.Subject
 
 	partitionSpans []*trace.Span
 }
@@ -195,6 +199,12 @@ func (e *Environment) CountObserved(f schedule.Fault) { e.counts[f].Observed++ }
 
 // Count returns the counts of a kind of fault.
 func (e *Environment) Count(f schedule.Fault) Count { return e.counts[f] }
+
+// CountChecked counts a subject that an oracle checks.
+func (e *Environment) CountChecked(s probe.Subject) { e.checked[s]++ }
+
+// Checked returns how many subjects of a kind were checked.
+func (e *Environment) Checked(s probe.Subject) uint64 { return e.checked[s] }
 
 // Record keeps a strike, if Config.Record is set.
 func (e *Environment) Record(s schedule.Strike) {

@@ -7,6 +7,7 @@ import (
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
+	"lockd/sim/internal/probe"
 )
 
 // checkAnswer checks that an answer says what the log has decided.
@@ -14,6 +15,7 @@ func (j *Judge) checkAnswer(m *process, c *call, answer server.Answer) {
 	if c.Identity == IntruderIdentity {
 		return // see CheckIntrusion
 	}
+	j.env.CountChecked(probe.Answers)
 	if is[server.Transfer](c.Request) {
 		j.checkTransferAnswer(m, c, answer)
 	}

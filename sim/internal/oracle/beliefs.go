@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"lockd/lockfsm"
+	"lockd/sim/internal/probe"
 )
 
 // No client believes in a lock that the servers have taken from it. That is checked at instants of true time: when a
@@ -76,6 +77,7 @@ func (j *Judge) allTickets(yield func(*Ticket) bool) {
 
 // checkSoleHolder checks that no other worker relies on the exclusive lock that a worker was granted.
 func (j *Judge) checkSoleHolder(t *Turn) {
+	j.env.CountChecked(probe.Beliefs)
 	for rival := range j.turns {
 		if rival != t && rival.Name == t.Name && j.turnRelies(rival) {
 			j.fail(Belief, "clients %d and %d both believe that they hold lock %s, under tokens %d and %d",
@@ -147,6 +149,7 @@ type Write struct {
 
 // CheckWrite checks a write that the resource is about to accept.
 func (j *Judge) CheckWrite(w Write) {
+	j.env.CountChecked(probe.Writes)
 	if w.Token < w.Mark {
 		j.fail(Fencing, "the resource takes token %d after token %d", w.Token, w.Mark)
 	}

@@ -30,6 +30,7 @@ func (j *Judge) CheckEnvelopeEncoding(sent raft.Envelope, version lockfsm.Versio
 			return
 		}
 	}
+	j.env.CountChecked(probe.Encodings)
 	decoded, err := wire.DecodeEnvelope(encoded, version)
 	sent.Incarnation = 0 // the connection tells it
 	if err != nil || !hasNewerFields(sent.Message, version) && !lockmodel.Same(sent, decoded) {

@@ -26,6 +26,7 @@ func (j *Judge) CheckHistory(h *linearizability.History, events []trace.ID) {
 	case verdict.Result == linearizability.Undecided:
 		Fail(Undecided, "the checkers of the history gave up after %d steps", steps)
 	}
+	j.env.CountChecked(probe.Histories)
 	if verdict.Skipped > 0 {
 		j.hit(probe.HistoryLeftToSweep)
 	}

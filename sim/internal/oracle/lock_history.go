@@ -54,6 +54,7 @@ func findPastGrant(past []pastGrant, place lockfsm.Place) *pastGrant {
 
 // CheckLockHistory checks the answer to a History, which was asked for when the log was committed up to a revision.
 func (j *Judge) CheckLockHistory(member Member, query server.History, committed uint64, answer server.HistoryListed) {
+	j.env.CountChecked(probe.LockHistories)
 	m := j.process(member)
 	if wrong := j.wrongHistory(m, query, committed, answer); wrong != "" {
 		j.fail(LockHistory, "server %d answers %+v with %s: %s", m.id, query, j.describe(answer), wrong)

@@ -8,11 +8,13 @@ import (
 	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
 	"lockd/raft"
+	"lockd/sim/internal/probe"
 )
 
 // compare compares what the machine did with what the model says. The worst difference is reported first: a lock
 // granted wrongly comes before a wrong answer.
 func (j *Judge) compare(expected lockfsm.Applied, command lockfsm.Command) {
+	j.env.CountChecked(probe.Commands)
 	result, want := j.applied.Result, expected.Result
 	acquire, acquires := command.(lockfsm.Acquire)
 	if acquires && result.Status == lockfsm.OK && result.Token != want.Token {
@@ -116,6 +118,7 @@ func (j *Judge) checkState(id raft.ID, machine *lockfsm.Machine) {
 	if revision <= 1 {
 		return
 	}
+	j.env.CountChecked(probe.States)
 	should := j.stateAt(raft.Index(revision))
 	if machine.Version() != should.version {
 		j.fail(InForce, "at server %d version %d is in force after entry %d, and should be version %d", id, machine.Version(), revision, should.version)
@@ -133,6 +136,7 @@ func describeState(digest uint64, counts lockfsm.Counts, bytes int64, at time.Du
 
 // CheckInvariants lets a member's lock machine check its own invariants.
 func (j *Judge) CheckInvariants(m Member) {
+	j.env.CountChecked(probe.Invariants)
 	if err := m.Server().Machine().Check(); err != nil {
 		j.fail(Assertion, "the machine of server %d: %v", m.ID(), err)
 	}

@@ -34,6 +34,7 @@ func (j modelEvents) Renewed(id lockfsm.SessionID) {
 }
 
 func (j modelEvents) Expires(s *lockmodel.Session) {
+	j.env.CountChecked(probe.Expiries)
 	j.config.Observer.Expires(s)
 	renewed := j.sessions[s.ID].renewed
 	if j.tooEarly(renewed, s.TTL) {
@@ -53,6 +54,7 @@ func (j modelEvents) Upgraded(to lockfsm.Version) {
 }
 
 func (j modelEvents) Granted(h *lockmodel.Holder) {
+	j.env.CountChecked(probe.Grants)
 	j.grants[ClaimOf(h).ID()] = grant{
 		Claim: ClaimOf(h), session: h.Session, minimum: h.Minimum, maximum: h.Maximum,
 		proposed: j.proposed, committedAt: j.env.Now(), grantedBy: j.model.Revision,
@@ -75,6 +77,7 @@ func (j modelEvents) ReleasedByOther(h *lockmodel.Holder) {
 }
 
 func (j modelEvents) MinimumEnds(h *lockmodel.Holder) {
+	j.env.CountChecked(probe.MinimumTimes)
 	if granted := j.grants[ClaimOf(h).ID()].proposed; j.tooEarly(granted, h.Minimum) {
 		j.fail(MinimumTime, "lock %s, which token %d holds for at least %v, is passed on %v after the grant was proposed",
 			h.Name, h.Token, h.Minimum, j.env.Now()-granted.at)

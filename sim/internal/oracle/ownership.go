@@ -20,6 +20,9 @@ func (j *Judge) checkOwnership(logged lockfsm.Command) {
 	if !attributed && !j.model.RulesRequired {
 		return
 	}
+	if j.model.RulesRequired {
+		j.env.CountChecked(probe.GuardedCommands)
+	}
 	if by.OfSession { // if that is untrue, the intruder is told that its call has worked
 		session, _ := lockmodel.SessionIn(command)
 		by.Identity = j.sessions[session].identity

@@ -61,6 +61,7 @@ func (j *Judge) checkRevokedHolder(id GrantID) {
 	if r == nil || !r.passed {
 		return
 	}
+	j.env.CountChecked(probe.RevokedGrants)
 	for _, c := range j.clients {
 		if l, works := c.worksUnder(id); works && j.outlasts(c, l) {
 			j.fail(Revocation, "client %d counts on lock %s, token %d, for %v more, but the grant was revoked and the lock has passed on",

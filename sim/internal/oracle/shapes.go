@@ -101,6 +101,7 @@ func (j *Judge) checkOccupancy(events []lockfsm.Event, unfinished bool) {
 
 // checkEntering checks a grant, and adds it to the holders.
 func (j *Judge) checkEntering(e *lockfsm.Event) {
+	j.env.CountChecked(probe.ShapedGrants)
 	o := &j.occupancy
 	o.holders = append(o.holders, ClaimIn(e))
 	holders := o.holdersOf(e.Name)
@@ -125,6 +126,7 @@ func (j *Judge) checkNobodyForgotten(unfinished bool) {
 		if o.firstWaiter(w.Name) != i {
 			continue
 		}
+		j.env.CountChecked(probe.Queues)
 		switch together := append(o.holdersOf(w.Name), w.Claim); {
 		case mixesReadersAndWriters(together) || exceedsALimit(together):
 		case unfinished:
@@ -173,6 +175,7 @@ func (j *Judge) checkBelievers(name string) {
 // checkWholeSet checks a set that a client is told it holds. Each name must have its own token, of a grant to that
 // session. None of them may have been revoked or released by the revision that the client must know of.
 func (j *Judge) checkWholeSet(c *Client, session lockfsm.SessionID, names []string, tokens []lockfsm.Token, revision uint64) {
+	j.env.CountChecked(probe.Sets)
 	if len(tokens) != len(names) {
 		j.fail(WholeSet, "client %d is told that it holds the set %v, with the tokens %v", c.number, names, tokens)
 		return

@@ -13,6 +13,7 @@ import (
 
 // CheckWatched checks a member's answer to a watcher's call, and applies it to the watcher's copy of the state.
 func (j *Judge) CheckWatched(member Member, asked server.Watch, answer server.Watched, copied *lockmodel.Copy) {
+	j.env.CountChecked(probe.WatchAnswers)
 	if wrong := j.wrongWatched(j.process(member), asked, answer, copied); wrong != "" {
 		j.fail(Watching, "server %d answers %+v with %s: %s", member.ID(), asked, j.describe(answer), wrong)
 	}

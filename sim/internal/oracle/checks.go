@@ -1,0 +1,70 @@
+package oracle
+
+import (
+	"lockd/internal/harness/evidence"
+	"lockd/sim/internal/environment"
+	"lockd/sim/internal/probe"
+)
+
+// subjects has the main subject of each oracle that stands for a promise of the product.
+var subjects = [...]struct {
+	oracle  Name
+	subject probe.Subject
+}{
+	{Election, probe.Elections},
+	{Leasing, probe.Elections},
+	{Completeness, probe.LeaderLogs},
+	{Matching, probe.AppliedEntries},
+	{Monotonic, probe.Steps},
+	{TimeBound, probe.Outputs},
+	{Status, probe.Outputs},
+	{Reason, probe.Messages},
+	{Bounded, probe.Messages},
+	{Durability, probe.Acknowledgments},
+	{Loyalty, probe.PreVotes},
+	{Stability, probe.Replacements},
+	{Removal, probe.Removals},
+	{Admission, probe.Admissions},
+	{Recovery, probe.Recoveries},
+	{Scrubbing, probe.ScrubbedDamage},
+	{StateMachine, probe.States},
+	{InForce, probe.States},
+	{Assertion, probe.Invariants},
+	{ExactlyOnce, probe.Commands},
+	{Ownership, probe.GuardedCommands},
+	{Tokens, probe.Grants},
+	{Exclusion, probe.Grants},
+	{FirstCome, probe.Grants},
+	{DeadSession, probe.Grants},
+	{HolderLimit, probe.ShapedGrants},
+	{Seating, probe.ShapedGrants},
+	{ReaderWriter, probe.ShapedGrants},
+	{Overtaking, probe.ShapedGrants},
+	{Starvation, probe.Queues},
+	{WholeSet, probe.Sets},
+	{EarlyExpiry, probe.Expiries},
+	{MinimumTime, probe.MinimumTimes},
+	{Revocation, probe.RevokedGrants},
+	{Belief, probe.Beliefs},
+	{Reply, probe.Answers},
+	{Watching, probe.WatchAnswers},
+	{LockHistory, probe.LockHistories},
+	{Fencing, probe.Writes},
+	{Encoding, probe.Encodings},
+	{Linearizable, probe.Histories},
+	{Sweep, probe.Histories},
+	{Liveness, probe.Healings},
+}
+
+// Checks returns how much each oracle has checked in a run. It leaves out those that are not selected.
+func Checks(e *environment.Environment, only Name) []evidence.Check {
+	checks := make([]evidence.Check, 0, len(subjects))
+	for _, s := range subjects {
+		if only.Selects(s.oracle) {
+			checks = append(checks, evidence.Check{
+				Oracle: string(s.oracle), Promise: s.oracle.Promise(), Subject: s.subject.String(), Count: e.Checked(s.subject),
+			})
+		}
+	}
+	return checks
+}
