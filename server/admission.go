@@ -17,8 +17,8 @@ type limitRefusal struct {
 
 const crowded = "too many requests for sessions and locks are in flight at this member"
 
-// obstacle says why the leader does not propose a command for now. If it does, the field why is empty.
-func (s *Server) obstacle(command lockfsm.Command, by asker) limitRefusal {
+// checkAdmission says why the leader does not propose a command for now. If it does, the field why is empty.
+func (s *Server) checkAdmission(command lockfsm.Command, by principal) limitRefusal {
 	if _, acquires := command.(lockfsm.Acquire); acquires {
 		if left := s.machine.Settings().GrantsFrom - s.machine.Time(); left > 0 {
 			return limitRefusal{codeRecovering, fmt.Sprintf(
@@ -115,7 +115,7 @@ func addsToState(command lockfsm.Command) bool {
 }
 
 // lackOfMemory says that a command might let the state outgrow the smallest budget of any voter. Empty: it fits.
-func (s *Server) lackOfMemory(command lockfsm.Command, by asker) string {
+func (s *Server) lackOfMemory(command lockfsm.Command, by principal) string {
 	member, budget := s.node.SmallestBudget()
 	// Commands that are proposed and not applied yet may add to the state as well.
 	used := s.machine.Bytes() + s.proposals.growth + s.inheritedGrowth

@@ -139,7 +139,7 @@ func (s *Server) answer(index raft.Index) {
 	}
 }
 
-func (s *Server) answerRenewal(c *call, by asker, status lockfsm.Status) {
+func (s *Server) answerRenewal(c *call, by principal, status lockfsm.Status) {
 	var refusal Answer
 	if objections := s.objectionsToRenewal(c); objections != 0 {
 		by.Origin = c.From // an entry with a foreign session has one identity, but many addresses

@@ -12,14 +12,14 @@ import "lockd/lockfsm"
 // Raft.MaxUncommittedBytes divided by this.
 const backlogDivisor = 64
 
-// turnOf returns the stage in which a call has to wait its turn, or inHand if it need not. A request for which there is
-// no room does not wait, but is refused.
-func (s *Server) turnOf(c *call) stage {
+// backlogOf returns the stage in which a call has to wait its turn, or inHand if it need not. A request for which there
+// is no room does not wait, but is refused.
+func (s *Server) backlogOf(c *call) stage {
 	if !s.hasBacklog() && s.logHasRoom() {
 		return inHand
 	}
 	if givesBack(c.Request) {
-		return forReturnTurn
+		return inReturnBacklog
 	}
 	waits := false
 	switch r := c.Request.(type) {
@@ -29,12 +29,14 @@ func (s *Server) turnOf(c *call) stage {
 		waits = !s.crowdsOut(s.nextAcquire(r)) && (r.Ticket == 0 || s.proposesAcquire(r))
 	}
 	if waits {
-		return forRequestTurn
+		return inRequestBacklog
 	}
 	return inHand
 }
 
-func (s *Server) hasBacklog() bool { return s.calls.len(forRequestTurn)+s.calls.len(forReturnTurn) > 0 }
+func (s *Server) hasBacklog() bool {
+	return s.calls.len(inRequestBacklog)+s.calls.len(inReturnBacklog) > 0
+}
 
 func (s *Server) logHasRoom() bool {
 	return s.proposals.bytes <= s.config.Raft.MaxUncommittedBytes/backlogDivisor
@@ -46,10 +48,10 @@ func (s *Server) backlogDue() bool { return s.hasBacklog() && s.logHasRoom() }
 // submitBacklog handles the oldest calls of both kinds, as far as the log has room.
 func (s *Server) submitBacklog() {
 	for s.backlogDue() {
-		if first := s.calls.first(forReturnTurn); first != nil {
+		if first := s.calls.first(inReturnBacklog); first != nil {
 			s.submit(first)
 		}
-		request, ahead := s.calls.first(forRequestTurn), s.calls.first(forReturnTurn)
+		request, ahead := s.calls.first(inRequestBacklog), s.calls.first(inReturnBacklog)
 		if request != nil && (ahead == nil || request.arrival < ahead.arrival) {
 			s.submit(request)
 		}

@@ -39,7 +39,7 @@ func TestAFollowerCollectsForAHeartbeatIntervalAtMost(t *testing.T) {
 	due := follower.server.Deadline()
 	require.LessOrEqual(t, due-l.now, follower.server.config.Raft.Heartbeat)
 	l.now, follower.inbox = due, append(follower.inbox, raft.Timeout{})
-	l.turn(follower)
+	l.iterate(follower)
 	require.Zero(t, follower.server.Behind())
 }
 

@@ -35,8 +35,8 @@ func (s *Server) dispatch(c *call) {
 		return
 	}
 	// The answer to the renewals in a batch would wait for its other items.
-	switch turn, urgent := s.turnOf(c), isTicket && t.batch != nil && t.batch.renews; {
-	case urgent && turn == forRequestTurn:
+	switch backlog, urgent := s.backlogOf(c), isTicket && t.batch != nil && t.batch.renews; {
+	case urgent && backlog == inRequestBacklog:
 		s.refuse(c, Overloaded, crowded)
 	case s.handover.stopping:
 		s.refuse(c, Stopping, "")
@@ -44,10 +44,10 @@ func (s *Server) dispatch(c *call) {
 		s.refuse(c, NotLeader, "")
 	case !s.hasRoomFor(c.Request):
 		s.refuse(c, Overloaded, "")
-	case urgent || turn == inHand:
+	case urgent || backlog == inHand:
 		s.start(c)
 	default:
-		s.calls.move(c, turn)
+		s.calls.move(c, backlog)
 	}
 }
 
@@ -77,7 +77,7 @@ func (s *Server) handleCommand(c *call, command lockfsm.Command) {
 	}
 	p := s.proposalFor(c.From, command)
 	p.call = c
-	if limit := s.obstacle(command, p.by); limit.why != "" {
+	if limit := s.checkAdmission(command, p.by); limit.why != "" {
 		s.reply(c, limit)
 		return
 	}

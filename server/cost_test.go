@@ -91,7 +91,7 @@ func (l *closedLoop) run(pairs int) {
 	for end, idle := l.released+pairs, 0; l.released < end; {
 		before := l.released
 		for _, m := range l.members {
-			l.turn(m)
+			l.iterate(m)
 		}
 		if idle++; l.released > before {
 			idle = 0
@@ -101,7 +101,7 @@ func (l *closedLoop) run(pairs int) {
 	}
 }
 
-func (l *closedLoop) turn(m *member) {
+func (l *closedLoop) iterate(m *member) {
 	for _, input := range m.inbox {
 		m.server.Step(l.now, input)
 	}

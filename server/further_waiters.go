@@ -38,8 +38,8 @@ func (s *Server) ticketYields(t *ticket, from Origin) string {
 // mayYield returns a command if it is an Acquire that would yield as a further waiter. That leaves out those without a
 // sequence number, whose callers don't retry. It also leaves out a bounded Wait, which clients would retry beyond its
 // bound. A client that sends a WaitLimit instead has a deadline of its own.
-func (a asker) mayYield(command lockfsm.Command) (lockfsm.Acquire, bool) {
-	if a.rights == nil || a.reportOnly || a.rights.Quota().Waiters <= 1 { // with one place, a further waiter has none anyway
+func (p principal) mayYield(command lockfsm.Command) (lockfsm.Acquire, bool) {
+	if p.rights == nil || p.reportOnly || p.rights.Quota().Waiters <= 1 { // with one place, a further waiter has none anyway
 		return lockfsm.Acquire{}, false
 	}
 	acquire, is := command.(lockfsm.Acquire)
@@ -47,7 +47,7 @@ func (a asker) mayYield(command lockfsm.Command) (lockfsm.Acquire, bool) {
 }
 
 // acquireYields is ticketYields for a new Acquire whose session waits for the name already.
-func (s *Server) acquireYields(command lockfsm.Command, by asker) string {
+func (s *Server) acquireYields(command lockfsm.Command, by principal) string {
 	a, may := by.mayYield(command)
 	if !may || !s.waitsBeyondHalf(a, by, 0) || !s.isNew(a) {
 		return ""
@@ -66,7 +66,7 @@ func (s *Server) markFurtherWaiter(p *proposal) {
 
 // waitsBeyondHalf reports whether the session of an Acquire waits for its name, and the Acquire would exceed half of
 // the quota if the identity had gained extra waiters before it.
-func (s *Server) waitsBeyondHalf(a lockfsm.Acquire, by asker, extra int) bool {
+func (s *Server) waitsBeyondHalf(a lockfsm.Acquire, by principal, extra int) bool {
 	if s.machine.Lock(a.Name).Waiters == 0 {
 		return false
 	}
@@ -92,7 +92,9 @@ func overHalf(from Origin, what string, count, quota int) string {
 	return atHalf(from, what, quota)
 }
 
-func (a asker) atHalfOfWaiters() string { return atHalf(a.Origin, "waiters", a.rights.Quota().Waiters) }
+func (p principal) atHalfOfWaiters() string {
+	return atHalf(p.Origin, "waiters", p.rights.Quota().Waiters)
+}
 
 func atHalf(from Origin, what string, quota int) string {
 	return fmt.Sprintf("%s has reached half of its quota (%s: %d), so each client gets only one place in the queue of a lock",

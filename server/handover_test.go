@@ -96,16 +96,16 @@ func TestAShellHandsOverOnceAndOnlyToALiveMemberThatItNames(t *testing.T) {
 	term := first.server.node.Term()
 	silent.cut = true
 	c.pass(3 * electionTimeout)
-	insist := func(to ...raft.ID) {
+	askAgain := func(to ...raft.ID) {
 		for range 3 * electionTimeout / heartbeat {
 			first.inbox = append(first.inbox, operation.HandOver{To: to})
 			c.pass(heartbeat)
 			require.NotEqual(t, silent.id, first.server.node.Status().Transfer)
 		}
 	}
-	insist(first.id, silent.id, 99)
+	askAgain(first.id, silent.id, 99)
 	require.Equal(t, term, c.leader().server.node.Term())
-	insist(silent.id, named.id)
+	askAgain(silent.id, named.id)
 	require.Equal(t, named.id, c.leader().id)
 	require.Equal(t, term+1, named.server.node.Term())
 }

@@ -95,8 +95,8 @@ func TestALeaderThatWasCutOffHoldsNoCommands(t *testing.T) {
 	require.Equal(t, NotLeader, c.ask(deposed, renew(session)).(Refusal).Reason)
 }
 
-// One turn may bring both the vote that makes a member leader, and the end of a session whose renewal the member holds.
-// The renewal was there first.
+// One Drain may bring both the vote that makes a member leader, and the end of a session whose renewal the member
+// holds. The renewal was there first.
 func TestAHeldRenewalComesBeforeTheEndOfItsSession(t *testing.T) {
 	c := newCluster(t, 3)
 	session, m := c.open(2525*time.Millisecond), c.leader() // it expires between two heartbeats

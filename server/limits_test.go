@@ -77,7 +77,7 @@ func TestTheSmallestBudgetStopsNewSessionsAndLocks(t *testing.T) {
 	c.settle()
 	require.InDelta(t, 56<<10, leader.server.machine.Bytes(), 8<<10)
 	next := 100
-	for ; leader.server.obstacle(large(next), asker{}).why == ""; next++ {
+	for ; leader.server.checkAdmission(large(next), principal{}).why == ""; next++ {
 		c.result(large(next))
 	}
 	for _, request := range []Request{large(next), Hold{Name: "new", Value: large(0).Value, Ticket: ticket.Ticket}} {

@@ -23,9 +23,9 @@ const (
 	quotas  = lockfsm.SessionQuota | lockfsm.LockQuota | lockfsm.WaiterQuota
 )
 
-// asker is who has asked for a command, with what the access rules allowed then. It is zero if the member has no rules,
-// and for the commands that a leader proposes by itself.
-type asker struct {
+// principal is who has asked for a command, with what the access rules allowed then. It is zero if the member has no
+// rules, and for the commands that a leader proposes by itself.
+type principal struct {
 	Origin
 	rights     *access.Rights
 	reportOnly bool
@@ -33,16 +33,16 @@ type asker struct {
 	yields     bool // the command is a further waiter, which gets half of the quota
 }
 
-func (g *gate) askerOf(from Origin) asker {
+func (g *gate) principalOf(from Origin) principal {
 	if g.rules == nil {
-		return asker{}
+		return principal{}
 	}
-	return asker{Origin: from, rights: g.rightsOf(from.Identity), reportOnly: g.rules.ReportOnly}
+	return principal{Origin: from, rights: g.rightsOf(from.Identity), reportOnly: g.rules.ReportOnly}
 }
 
 // proposalFor returns the proposal of a client's command, except for a Renew.
 func (s *Server) proposalFor(from Origin, command lockfsm.Command) proposal {
-	by := s.gate.askerOf(from)
+	by := s.gate.principalOf(from)
 	switch c := command.(type) {
 	case lockfsm.Acquire:
 		by.owns = s.owns(from, c.Session)
@@ -67,33 +67,33 @@ func (s *Server) owns(from Origin, id lockfsm.SessionID) bool {
 
 // overrides returns the objections that the right to revoke sets aside. A session may come to hold any lock, so its use
 // takes that right on all names.
-func (a asker) overrides(command lockfsm.Command) lockfsm.Objections {
-	if a.rights.Meet(access.Throughout(access.Revoke)) {
+func (p principal) overrides(command lockfsm.Command) lockfsm.Objections {
+	if p.rights.Meet(access.Throughout(access.Revoke)) {
 		return foreign
 	}
-	if release, is := command.(lockfsm.Release); is && a.rights.Meet(access.On(release.Name, access.Revoke)) {
+	if release, is := command.(lockfsm.Release); is && p.rights.Meet(access.On(release.Name, access.Revoke)) {
 		return lockfsm.ForeignLock
 	}
 	return 0
 }
 
-func (a asker) caller(command lockfsm.Command) lockfsm.Caller {
-	by := lockfsm.Caller{Identity: a.Identity, Quota: lockfsm.Quota(a.rights.Quota()), Waived: foreign | quotas}
-	if a.owns {
+func (p principal) caller(command lockfsm.Command) lockfsm.Caller {
+	by := lockfsm.Caller{Identity: p.Identity, Quota: lockfsm.Quota(p.rights.Quota()), Waived: foreign | quotas}
+	if p.owns {
 		by.Identity, by.OfSession = "", true
 	}
-	if a.yields {
+	if p.yields {
 		by.Quota.Waiters /= 2
 	}
-	if !a.reportOnly {
-		by.Waived = a.overrides(command)
+	if !p.reportOnly {
+		by.Waived = p.overrides(command)
 	}
 	return by
 }
 
 // attributes tells whether the log is to say who has asked for a command.
-func (s *Server) attributes(a asker) bool {
-	return a.rights != nil && s.machine.Version() >= lockfsm.AccessVersion
+func (s *Server) attributes(p principal) bool {
+	return p.rights != nil && s.machine.Version() >= lockfsm.AccessVersion
 }
 
 // awaitsOwnership tells whether a call would open a session that belongs to nobody, although the version that records
@@ -104,47 +104,47 @@ func (s *Server) awaitsOwnership(c *call) bool {
 }
 
 // encode appends a command as it is written into the log.
-func (s *Server) encode(dst []byte, command lockfsm.Command, a asker) []byte {
-	if !s.attributes(a) {
+func (s *Server) encode(dst []byte, command lockfsm.Command, p principal) []byte {
+	if !s.attributes(p) {
 		return s.machine.Version().Encode(dst, command)
 	}
-	return s.machine.Version().Encode(dst, lockfsm.Attributed{By: a.caller(command), Command: command})
+	return s.machine.Version().Encode(dst, lockfsm.Attributed{By: p.caller(command), Command: command})
 }
 
 // overQuota says which quota a command exceeds by the entries that are applied, and reports that. Empty: none.
-func (s *Server) overQuota(command lockfsm.Command, a asker) string {
-	if !s.attributes(a) || a.reportOnly || !addsToState(command) {
+func (s *Server) overQuota(command lockfsm.Command, p principal) string {
+	if !s.attributes(p) || p.reportOnly || !addsToState(command) {
 		return ""
 	}
-	if over := s.machine.OverQuota(command, a.caller(command)); over != 0 {
-		return s.gate.report(a, command, over)
+	if over := s.machine.OverQuota(command, p.caller(command)); over != 0 {
+		return s.gate.report(p, command, over)
 	}
 	return ""
 }
 
 // settleObjections reports the objections to an applied command. It returns the refusal for its caller, or nil if the
 // command was executed.
-func (s *Server) settleObjections(a asker, command lockfsm.Command, objections lockfsm.Objections) Answer {
+func (s *Server) settleObjections(p principal, command lockfsm.Command, objections lockfsm.Objections) Answer {
 	if objections == 0 {
 		return nil
 	}
 	if objections&lockfsm.Unattributed != 0 {
 		return s.unattributed()
 	}
-	standing := objections &^ a.overrides(command)
-	if standing == 0 {
+	remaining := objections &^ p.overrides(command)
+	if remaining == 0 {
 		if _, renews := command.(lockfsm.Renew); !renews { // it takes nothing away, and is repeated every few seconds
-			s.gate.overrides = append(s.gate.overrides, Override{a.Origin, describeUse(command)})
+			s.gate.overrides = append(s.gate.overrides, Override{p.Origin, describeUse(command)})
 		}
 		return nil
 	}
-	if a.yields && standing == lockfsm.WaiterQuota { // no quota is reached, so there is nothing to report
-		return limitRefusal{codeQuota, a.atHalfOfWaiters()}
+	if p.yields && remaining == lockfsm.WaiterQuota { // no quota is reached, so there is nothing to report
+		return limitRefusal{codeQuota, p.atHalfOfWaiters()}
 	}
-	switch detail := s.gate.report(a, command, standing); {
-	case a.reportOnly:
+	switch detail := s.gate.report(p, command, remaining); {
+	case p.reportOnly:
 		return nil
-	case standing&foreign != 0:
+	case remaining&foreign != 0:
 		return Refusal{Reason: Invalid, Denial: NotOwner, Detail: detail}
 	default:
 		return limitRefusal{codeQuota, detail}
@@ -168,28 +168,28 @@ func (s *Server) isForeign(id lockfsm.SessionID, from Origin) bool {
 // isHidden tells whether the lock machine is going to deny a caller a session. No earlier answer may then depend on
 // what the session has, or the caller could guess that.
 func (s *Server) isHidden(id lockfsm.SessionID, from Origin) bool {
-	return s.gate.enforces() && s.isForeign(id, from) && s.gate.askerOf(from).overrides(nil) == 0
+	return s.gate.enforces() && s.isForeign(id, from) && s.gate.principalOf(from).overrides(nil) == 0
 }
 
 // denyHidden answers a call as if the lock machine had denied its command.
 func (s *Server) denyHidden(c *call, command lockfsm.Command) {
-	s.reply(c, s.settleObjections(s.gate.askerOf(c.From), command, lockfsm.ForeignSession))
+	s.reply(c, s.settleObjections(s.gate.principalOf(c.From), command, lockfsm.ForeignSession))
 }
 
 // report records objections for the audit log, and returns their text.
-func (g *gate) report(a asker, command lockfsm.Command, objections lockfsm.Objections) string {
-	detail := a.explain(command, objections)
-	g.denied = append(g.denied, Denied{From: a.Origin, Detail: detail, Served: a.reportOnly})
+func (g *gate) report(p principal, command lockfsm.Command, objections lockfsm.Objections) string {
+	detail := p.explain(command, objections)
+	g.denied = append(g.denied, Denied{From: p.Origin, Detail: detail, Served: p.reportOnly})
 	return detail
 }
 
 // explain does not name the other identity, which the caller may have no right to know.
-func (a asker) explain(command lockfsm.Command, objections lockfsm.Objections) string {
+func (p principal) explain(command lockfsm.Command, objections lockfsm.Objections) string {
 	const (
 		notOwner = "%s may not %s: the %s belongs to another identity, so that takes the right to revoke %s"
 		atQuota  = "%s has reached its quota (%s: %d): try again when it has fewer, or raise the quota in the access rules"
 	)
-	who, quota := cmp.Or(a.Identity, "a caller without an identity"), a.rights.Quota()
+	who, quota := cmp.Or(p.Identity, "a caller without an identity"), p.rights.Quota()
 	switch {
 	case objections&lockfsm.ForeignSession != 0:
 		return fmt.Sprintf(notOwner, who, describeUse(command), "session or ticket", "all names")
@@ -225,12 +225,12 @@ func describeUse(command lockfsm.Command) string {
 
 // learnsHolder tells whether the answer to a command may have its lock's current token. A Release and a repeated
 // Acquire need no right, and must not serve as a Check of any name.
-func (s *Server) learnsHolder(a asker, command lockfsm.Command, result lockfsm.Result) bool {
+func (s *Server) learnsHolder(p principal, command lockfsm.Command, result lockfsm.Result) bool {
 	switch c := command.(type) {
 	case lockfsm.Release:
-		return a.knowsOf(c.Name)
+		return p.knowsOf(c.Name)
 	case lockfsm.Acquire:
-		if result.Current == result.Token || a.knowsOf(c.Name) {
+		if result.Current == result.Token || p.knowsOf(c.Name) {
 			return true
 		}
 		grant, _ := s.machine.Grant(c.Name, result.Current, c.Place)
@@ -239,6 +239,6 @@ func (s *Server) learnsHolder(a asker, command lockfsm.Command, result lockfsm.R
 	return true
 }
 
-func (a asker) knowsOf(name string) bool {
-	return a.rights == nil || a.reportOnly || a.rights.Meet(access.On(name, access.OnNames))
+func (p principal) knowsOf(name string) bool {
+	return p.rights == nil || p.reportOnly || p.rights.Meet(access.On(name, access.OnNames))
 }

@@ -26,7 +26,7 @@ type proposal struct {
 	renewals []*call         // of a Renew
 	ticket   *ticket         // whose Acquire this is; its call waits for the renewal that follows
 	command  lockfsm.Command // of a client, except for a Renew; or the Withdraw of a wait that was to be resumed
-	by       asker
+	by       principal
 	growth   int64
 	bytes    int
 	mayYield bool // the command is an Acquire to which further_waiters.go applies

@@ -47,10 +47,10 @@ func TestQueriesByLeaseWaitForNoMajority(t *testing.T) {
 	}
 	c.settle()
 
-	asker, other := c.followers()[0], c.followers()[1]
+	reader, other := c.followers()[0], c.followers()[1]
 	c.pass(heartbeat)
 	other.frozen = true
-	require.True(t, c.ask(asker, check).(Checked).Valid)
+	require.True(t, c.ask(reader, check).(Checked).Valid)
 	other.frozen = false
 }
 

@@ -32,7 +32,7 @@ type renewal struct {
 	session lockfsm.SessionID
 	// nextRevocation is as in lockfsm.Renew.
 	nextRevocation uint64
-	owns           bool // as in asker
+	owns           bool // as in principal
 }
 
 // compareRenewals is zero for calls that can share an entry, which has one lockfsm.Caller.
@@ -107,7 +107,7 @@ func (s *Server) proposeRenewals() {
 
 // proposeRenew proposes renewals in one entry, under the rules that are in force now.
 func (s *Server) proposeRenew(batch []*call) {
-	by := s.gate.askerOf(batch[0].From)
+	by := s.gate.principalOf(batch[0].From)
 	by.owns = batch[0].renewal.owns
 	if err := s.propose(s.renewCommand(batch), proposal{renewals: batch, by: by}); err != nil {
 		for _, c := range batch {

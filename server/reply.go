@@ -78,7 +78,7 @@ func (s *Server) hangup(c *call) {
 	switch c.stage {
 	case ended:
 		return
-	case forReturnTurn: // a process may exit without waiting for the answer to its release
+	case inReturnBacklog: // a process may exit without waiting for the answer to its release
 		s.calls.detach(c)
 		return
 	case forRead: // consensus still holds the read, so callers that hang up and call again could exceed the bound
@@ -119,8 +119,8 @@ var leaderStages = [...]struct {
 	{forVersion, NotLeader, ""},
 	{forChange, Unknown, "leadership was lost before the change of the membership was decided"},
 	{forClearing, Unknown, "leadership was lost before all locks of the session were given back"},
-	{forReturnTurn, NotLeader, ""},
-	{forRequestTurn, NotLeader, ""},
+	{inReturnBacklog, NotLeader, ""},
+	{inRequestBacklog, NotLeader, ""},
 }
 
 // failCalls ends the calls of a leadership that was lost. Waiters are told in the order of their places.

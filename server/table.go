@@ -37,8 +37,8 @@ const (
 	// Calls in these stages count towards Config.MaxCalls.
 	forLeader        // leaderless.go
 	forVersion       // version.go
-	forRequestTurn   // backlog.go: it asks for a session or a lock
-	forReturnTurn    // backlog.go: it gives something back
+	inRequestBacklog // backlog.go: it asks for a session or a lock
+	inReturnBacklog  // backlog.go: it gives something back
 	forOtherRenewals // renewal.go
 	forEntry         // its command is in the log, and not applied yet
 	forLock          // its Acquire is in a queue

@@ -195,7 +195,7 @@ func (s *Server) proposeHold(c *call, t *ticket) {
 	if asks {
 		p = s.proposalFor(c.From, t.acquire())
 		p.ticket = t
-		if limit := s.obstacle(p.command, p.by); limit.why != "" {
+		if limit := s.checkAdmission(p.command, p.by); limit.why != "" {
 			s.deferHold(c, t, limit)
 			return
 		}

@@ -16,8 +16,8 @@ const (
 const (
 	lateAnswerCharge = answerCharge / 16
 	longWait         = 2 * time.Second
-	// eventsPerTurn is how many events a very busy cluster has during one late answer.
-	eventsPerTurn = 32
+	// eventsPerAnswer is how many events a very busy cluster has during one late answer.
+	eventsPerAnswer = 32
 )
 
 // A watcher that calls again at once looks at the few events that it has missed meanwhile. One that is further behind
@@ -119,7 +119,7 @@ func (all *watchers) chargeFor(w *watcher, now time.Duration) time.Duration {
 // dropsSoon reports whether the buffer may drop an event before the whole queue has had its turn.
 func (all *watchers) dropsSoon(number uint64) bool {
 	events, capacity := all.buffer.keeps(number)
-	return events < min(capacity/8+len(all.ready)*eventsPerTurn, capacity/2)
+	return events < min(capacity/8+len(all.ready)*eventsPerAnswer, capacity/2)
 }
 
 // answerOutOfTurn answers the watchers that have waited for ProgressInterval.

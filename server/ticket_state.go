@@ -12,7 +12,7 @@ func (s *Server) continueTicket(c *call, t *ticket, result *lockfsm.Result) {
 	case t.Action != HoldTicket:
 		s.reply(c, Holding{State: HoldReleased, Ticket: t.Ticket})
 	case t.Ticket != 0:
-		if answer := s.standing(c, t, result.Status != lockfsm.NotRenewed); answer != nil {
+		if answer := s.ticketState(c, t, result.Status != lockfsm.NotRenewed); answer != nil {
 			s.reply(c, answer)
 		}
 	case result.Status == lockfsm.OK:
@@ -22,9 +22,9 @@ func (s *Server) continueTicket(c *call, t *ticket, result *lockfsm.Result) {
 	}
 }
 
-// standing answers a Hold from the lock machine, right after the entry that has renewed its ticket or ended its wait.
-// Nil: the call waits for its lock now.
-func (s *Server) standing(c *call, t *ticket, renewed bool) Answer {
+// ticketState answers a Hold from the lock machine, right after the entry that has renewed its ticket or ended its
+// wait. Nil: the call waits for its lock now.
+func (s *Server) ticketState(c *call, t *ticket, renewed bool) Answer {
 	session, lives := s.machine.Session(t.Ticket)
 	before := t.step
 	acquired, asked := s.machine.Answer(s.nextAcquire(t))
@@ -44,7 +44,7 @@ func (s *Server) standing(c *call, t *ticket, renewed bool) Answer {
 	return s.lostTicket(t, acquired.Token)
 }
 
-// notGranted is standing for a ticket whose Acquire waits, or was refused.
+// notGranted is ticketState for a ticket whose Acquire waits, or was refused.
 func (s *Server) notGranted(c *call, t *ticket, acquired lockfsm.Result, ttl time.Duration) Answer {
 	switch acquired.Status {
 	case lockfsm.Waiting:
