@@ -137,7 +137,7 @@ func (e *RefusedError) Is(target error) bool {
 type OutOfTimeError struct {
 	Operation string           // the operation and its subject, such as: release "film"
 	Cause     error            // why the context ended
-	Trouble   error            // the latest error since a server last answered, perhaps a *RefusedError; may be nil
+	Trouble   error            // the last error since a server has answered, perhaps a *RefusedError; may be nil
 	Endpoints []*EndpointError // the latest error of each server since then
 
 	wrapped error // instead of Cause, if it is set: see contextError

@@ -53,16 +53,16 @@ type Event struct {
 	Cursor string
 
 	Name    string
-	Place   uint64 // the position of the request for the lock in the servers' log
+	Place   uint64 // the ID of the waiter or holder: the position of its request in the servers' log
 	Token   uint64 // zero for a waiter
 	Session uint64
 	Owner   string
 	Value   string
-	Kept    bool // nobody holds the lock, and it stays taken for its minimum time
+	Kept    bool // nobody holds the lock, and it stays taken for its minimum hold time
 
 	Seats  int  // what the request has asked for with the option Seats; else zero
 	Shared bool // the request has the option Shared
-	Seat   int  // of the holder of a semaphore, from 1; else zero
+	Seat   int  // the holder's permit of a semaphore, from 1; else zero
 
 	Revision uint64 // the position of the event in the servers' log
 	// At and GrantedAt are the times of day of the event and of the grant. They are for people, and zero if they are

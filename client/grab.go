@@ -36,8 +36,8 @@ type Grant struct {
 	Name    string
 	Token   uint64 // its fencing token
 	Session uint64 // the session's ID, for Renew
-	Seat    int    // of a semaphore, from 1; else zero
-	Place   uint64 // of a seat or a shared grant, for ReleaseAt; else zero
+	Seat    int    // the permit of a semaphore, from 1; else zero
+	Place   uint64 // the holder's ID for a seat or a shared grant, which ReleaseAt takes; else zero
 }
 
 // Grab acquires the lock name and leaves it held for options.TTL, counted from the end of the call, regardless of what

@@ -31,7 +31,7 @@ type PastGrant struct {
 
 	Seats  int  // what the request has asked for with the option Seats; else zero
 	Shared bool // the request has the option Shared
-	Seat   int  // of the holder of a semaphore, from 1; else zero
+	Seat   int  // the holder's permit of a semaphore, from 1; else zero
 
 	Identity string // as in Holder
 

@@ -15,7 +15,7 @@ type Holder struct {
 	Value   string        // the text set by WithValue
 	Age     time.Duration // how long the holder has had the lock, to about a second; zero from servers before 0.3.0
 	Left    time.Duration // the rest of the holder's lease, or of the minimum time if Kept is set
-	Kept    bool          // the lock has no holder any more, but stays taken for the duration of AtLeast
+	Kept    bool          // the lock has no holder any more, but is in its minimum hold time: see AtLeast
 	Waiters int           // how many others wait for the lock
 
 	GrantedAt time.Time     // the time of day of the grant, for people; zero if it is not known
@@ -30,8 +30,8 @@ type Holder struct {
 
 	Seats   int    // what the request has asked for with the option Seats; else zero
 	Shared  bool   // the request has the option Shared
-	Seat    int    // of the holder of a semaphore, from 1; else zero
-	Place   uint64 // identifies a seat or a shared grant; zero for an exclusive one
+	Seat    int    // the holder's permit of a semaphore, from 1; else zero
+	Place   uint64 // the holder's ID for a seat or a shared grant; zero for an exclusive one
 	Holders int    // how many grants a semaphore or a shared lock has, this one included; zero for an exclusive lock
 
 	Identity string // the holder's, under access rules; empty from servers before 0.4.0

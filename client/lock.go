@@ -35,7 +35,7 @@ func (l *Lock) Name() string { return l.mutex.name }
 // because the resource rejects stale tokens.
 func (l *Lock) Token() uint64 { return l.grant.token }
 
-// Seat returns the seat of the grant, from 1, or zero if the lock is not a semaphore. See Seats.
+// Seat returns the number of the grant's permit, from 1, or zero if the lock is not a semaphore. See Seats.
 func (l *Lock) Seat() int { return int(l.grant.seat) }
 
 // Held reports whether the lock is held now, according to the local clock. See Mutex.Held.

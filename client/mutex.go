@@ -192,8 +192,8 @@ func (m *Mutex) Token() uint64 {
 	return 0
 }
 
-// Seat returns the seat of the latest grant of a semaphore, from 1. It is zero for other locks, before the first grant
-// and after Unlock.
+// Seat returns which permit of a semaphore the latest grant has, from 1. It is zero for other locks, before the first
+// grant and after Unlock.
 func (m *Mutex) Seat() int {
 	if g := m.grant.Load(); g != nil {
 		return int(g.seat)
@@ -201,9 +201,9 @@ func (m *Mutex) Seat() int {
 	return 0
 }
 
-// Place returns the position of the latest granted request in the servers' log, or zero before the first grant and
-// after Unlock. Requests for one lock are granted in the order of their places. The place tells the holders of a shared
-// lock apart, which have the same token.
+// Place returns the holder's ID, which is the position of the latest granted request in the servers' log, or zero
+// before the first grant and after Unlock. Requests for one lock are granted in the order of their places. The place
+// tells the holders of a shared lock apart, which have the same token.
 func (m *Mutex) Place() uint64 {
 	if g := m.grant.Load(); g != nil {
 		return g.place

@@ -37,7 +37,7 @@ type RevokeOptions struct {
 	// Now passes the lock on at once, although its holder may still be working. That is safe only if every resource
 	// checks fencing tokens.
 	Now bool
-	// Place says which holder of a semaphore or a shared lock is meant: see Holders. A shared token needs it.
+	// Place is the ID of one holder of a semaphore or a shared lock: see Holders. A shared token needs it.
 	Place uint64
 }
 
@@ -50,7 +50,7 @@ type Revoked struct {
 	// Left is how long the lock stays unavailable at most, not counting the time for which the cluster has no leader.
 	// Zero means that it has passed on, or is free.
 	Left  time.Duration
-	Place uint64 // of a seat or a shared grant, if it was given or looked up
+	Place uint64 // the holder's ID for a seat or a shared grant, if it was given or looked up
 }
 
 // Revoke takes the lock name from its holder, safely: the lock stays unavailable until the holder has stopped its work

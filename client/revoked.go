@@ -45,7 +45,7 @@ func revocationOf(r *lockfsm.Revocation) *Revocation {
 type RevokedError struct {
 	Name       string // of the lock
 	Token      uint64 // of the grant
-	Place      uint64 // of the grant, if it is a seat or shared
+	Place      uint64 // the holder's ID, if the grant is a seat or shared
 	Revocation Revocation
 
 	grant *grant        // nil: this process did not hold the lock

@@ -37,7 +37,8 @@ func withShape(shape lockfsm.Shape) MutexOption {
 	}
 }
 
-// Seat returns the seat, from 1, of the lock whose token Token returns. It is zero unless that lock is a semaphore.
+// Seat returns the number of the permit, from 1, of the lock whose token Token returns. It is zero unless that lock is
+// a semaphore.
 func Seat(ctx context.Context) int {
 	if lock, is := ctx.Value(lockKey{}).(*Lock); is {
 		return lock.Seat()

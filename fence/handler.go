@@ -62,7 +62,8 @@ func (g *Guard) SeatHandler(resource func(*http.Request) string, next http.Handl
 	})
 }
 
-// Seat returns the seat in the Fencing-Seat header of a request, or 0 unless that is one number from 1 to 65535.
+// Seat returns the semaphore's permit in the Fencing-Seat header of a request, or 0 unless that is one number from 1 to
+// 65535.
 func Seat(r *http.Request) int {
 	values := r.Header.Values(SeatHeader)
 	if len(values) != 1 {

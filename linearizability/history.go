@@ -64,10 +64,11 @@ type Operation struct {
 	// grant. With neither, an Acquire is exclusive. Shared also marks a Read by one of several holders of a token.
 	Seats  int
 	Shared bool
-	// Seat is the seat that an Acquire was granted, from 1, or the one whose resource a Read or Write goes to.
+	// Seat is the semaphore's permit that an Acquire was granted, from 1, or the one whose resource a Read or Write
+	// goes to.
 	Seat int
-	// Place tells the grants of one token apart. A shared Acquire is granted it, and the Release of that grant presents
-	// it. For a seat it is optional, and an exclusive grant has none.
+	// Place is the holder's ID, which tells the grants of one token apart. A shared Acquire is granted it, and the
+	// Release of that grant presents it. For a seat it is optional, and an exclusive grant has none.
 	Place uint64
 
 	// Call and Return number the events of the history, the call and the answer of each operation, in their order from

@@ -13,7 +13,7 @@ type Token uint64
 // stored.
 type Sequence uint64
 
-// Place is the log index of an Acquire. It identifies its waiter and its grant, and orders the queue.
+// Place is the ID of a waiter or a holder: the log index of its Acquire. It also orders the queue.
 type Place uint64
 
 // Command is one of the structs below, by value.
@@ -82,7 +82,7 @@ type Acquire struct {
 	// AtMost is the lock's maximum time: the grant is revoked when it has lasted for this duration. Zero: there is
 	// none. It needs RevocationVersion.
 	AtMost time.Duration
-	// Shape says who may hold the lock at the same time. Any but Exclusive needs ShapeVersion.
+	// Shape is the lock mode, which says who may hold the lock at the same time. Any but Exclusive needs ShapeVersion.
 	Shape Shape
 	// Place is zero, except in the repetition by which the holder of a seat or of a shared lock asks whether it still
 	// holds that. The machine has forgotten the place of an Acquire whose answer is acknowledged.

@@ -8,7 +8,7 @@ import "time"
 type Event struct {
 	Kind     EventKind
 	Cause    Cause  // of EventLeft, EventRevoked, EventEnded and EventFreed; else zero
-	Kept     bool   // of EventEnded and EventPresent: the lock stays taken for its minimum time, until an EventFreed
+	Kept     bool   // of EventEnded and EventPresent: the lock is in its minimum hold time, until an EventFreed
 	Index    uint32 // the event's position among those of its entry, from zero
 	Shape    Shape  // of the Acquire
 	Seat     Seat   // of a grant of a semaphore; else zero

@@ -15,7 +15,8 @@ type Caller struct {
 	Waived    Objections // these are reported, and don't keep the command from being executed
 }
 
-// Objections is a set of reasons not to execute a command for its caller. The bits are stored in logs and never change.
+// Objections is a set of reasons for the denial of a command to its caller. The bits are stored in logs and never
+// change.
 type Objections uint8
 
 // The objections.

@@ -2,7 +2,7 @@ package lockfsm
 
 import "fmt"
 
-// Shape says with whom an Acquire is willing to hold its lock: it is Exclusive, Shared, or a result of Seats.
+// Shape is the lock mode of an Acquire: Exclusive, Shared, or a result of Seats.
 type Shape int16
 
 // The shapes that have no seats. The numbers are stored in logs and snapshots and never change.
@@ -37,5 +37,5 @@ func (s Shape) String() string {
 
 func (s Shape) valid() bool { return Shared <= s && s <= MaxSeats }
 
-// Seat numbers the holders of a semaphore, from 1. Other grants have seat zero.
+// Seat is the number of a permit of a semaphore, from 1. Other grants have seat zero.
 type Seat uint16

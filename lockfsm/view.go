@@ -13,9 +13,9 @@ type LockView struct {
 	Since   time.Duration // cluster time of the grant
 	// Left is the time until the deadline of the holder's session, as of the last entry applied. It is never negative.
 	Left time.Duration
-	// Kept says that the lock has no holder any more, and stays taken for the minimum time that its Acquire has asked
-	// for: its holder has given it back, or its session has ended. Session is zero then, and Left is the rest of that
-	// time. A lock of a large session that has ended is also shown so, until a step gives it back.
+	// Kept says that the lock is in its minimum hold time, and stays taken although its holder has given it back, or
+	// its session has ended. Session is zero then, and Left is the rest of that time. A lock of a large session that
+	// has ended is also shown so, until a step gives it back.
 	Kept    bool
 	Waiters int
 	// GrantedAt is the time of day of the grant.

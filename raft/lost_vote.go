@@ -128,9 +128,9 @@ func (n *Node) takeNewTerm() {
 	n.damage.claim = LostVoteClaim(n.log.last(), n.term)
 }
 
-// LostVoteClaim returns the log position that a member claims if it has lost its last record and can read its log up to
-// the index last. term is the new term of the member, and every entry that its log held is from an earlier one. So only
-// a log with entries that are newer than all of those can be up to date with the claim.
+// LostVoteClaim returns the upper bound of the log that a member claims if it has lost its last record and can read its
+// log up to the index last. term is the new term of the member, and every entry that its log held is from an earlier
+// one. So only a log with entries that are newer than all of those can be up to date with the claim.
 func LostVoteClaim(last Index, term Term) Position { return Position{last + 1, term} }
 
 // InDoubt reports whether this member abstains because its disk has lost its last record.

@@ -28,8 +28,9 @@ type Damage struct {
 	// Behind holds the readable entries after the hole, as runs in ascending order of index. Each run is contiguous and
 	// belongs to a single version of the log.
 	Behind [][]Entry
-	// Doubt reports that the last record is lost. The term, the vote and End are then uncertain, and the rest of Stored
-	// holds whatever was readable. Doubt ends with the first record of a higher term (see LostVoteClaim).
+	// Doubt reports that the member must abstain because its last record, which may have held a vote, is lost. The
+	// term, the vote and End are then uncertain, and the rest of Stored holds whatever was readable. Doubt ends with
+	// the first record of a higher term (see LostVoteClaim).
 	Doubt bool
 }
 

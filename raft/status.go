@@ -96,7 +96,7 @@ type FollowerStatus struct {
 	// Version is the Config.Version that the member reported in its reply to the heartbeat round Told, or zero if it
 	// has not reported one to this leader.
 	Version uint8
-	Told    uint64
+	Told    uint64 // the round in which Version was reported
 	// RolledBack is the index of an entry that the member acknowledged to this node and then lost, or zero if there is
 	// none.
 	RolledBack Index

@@ -142,7 +142,7 @@ type BackedUp struct {
 	Machine  *lockfsm.Snapshot
 }
 
-// Inspected answers an Inspect.
+// Inspected is the status of a member, which answers an Inspect.
 type Inspected struct {
 	Node    raft.Status
 	Time    time.Duration // cluster time as this node has applied it

@@ -21,11 +21,11 @@ type Hold struct {
 	TTL    time.Duration // of the ticket; zero: DefaultHoldTTL
 	Owner  string        // of the ticket
 
-	Ticket lockfsm.SessionID // zero in the first call
+	Ticket lockfsm.SessionID // the lease handle; zero in the first call
 	Token  lockfsm.Token     // zero until the client was told of its grant
 }
 
-// Unhold ends a ticket: its lock is given back, or it leaves the queue.
+// Unhold releases a ticket: its lock is given back, or it leaves the queue.
 type Unhold struct{ Ticket lockfsm.SessionID }
 
 // HoldState says how a ticket stands. The numbers are on the wire and never change.
@@ -44,10 +44,10 @@ const (
 // Holding answers a Hold or an Unhold. Its durations count from before the call was sent, on the client's clock.
 type Holding struct {
 	State  HoldState
-	Ticket lockfsm.SessionID
-	Token  lockfsm.Token // HoldHeld, HoldNotRenewed
-	Lease  time.Duration // HoldHeld: for so long no other client is granted the lock
-	Next   time.Duration // when to call again
+	Ticket lockfsm.SessionID // the lease handle
+	Token  lockfsm.Token     // HoldHeld, HoldNotRenewed
+	Lease  time.Duration     // HoldHeld: for so long no other client is granted the lock
+	Next   time.Duration     // when to call again
 	// Revocation is set with HoldLost if the grant was revoked. The lock passes on when the ticket is ended, or when
 	// the lease of the last HoldHeld has run out.
 	Revocation *lockfsm.Revocation

@@ -34,9 +34,9 @@ type Hangup struct{ ID CallID }
 // Stop asks the node to hand its leadership over and to accept no more calls. Server.Stopped tells when that is done.
 type Stop struct{}
 
-// Rot says that a file on the disk is damaged, and that a snapshot at the index Through or later replaces it. The
-// server takes such a snapshot as soon as it has applied that entry. The shell repeats the input until the file is
-// replaced.
+// Rot reports corruption at rest: a file on the disk is damaged, and a snapshot at the index Through or later replaces
+// it. The server takes such a snapshot as soon as it has applied that entry. The shell repeats the input until the file
+// is replaced.
 type Rot struct{ Through raft.Index }
 
 // Output is what a server wants done. Its slices are valid until the next Drain.

@@ -27,7 +27,7 @@ func (s holdService) Hold(ctx context.Context, m *lockdv1.HoldRequest) (*lockdv1
 	return response, s.plainError(ctx, err)
 }
 
-// Unhold ends a ticket.
+// Unhold releases a ticket.
 func (s holdService) Unhold(ctx context.Context, m *lockdv1.UnholdRequest) (*lockdv1.HoldResponse, error) {
 	response, err := unary[*lockdv1.HoldResponse](ctx, s.clients, m)
 	return response, s.plainError(ctx, err)

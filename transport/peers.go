@@ -290,7 +290,7 @@ type PeerStatistics struct {
 	Connected bool
 	Incoming  bool   // the member has its own connection to this one, on which it sends
 	Refusal   string // why the last handshake was refused; empty if it was not
-	Trouble   string // why the member was not reached, by address; empty if it was, or not tried yet
+	Trouble   string // the last error at each address; empty if the member was reached, or not tried yet
 	Queued    int    // messages
 	Sent      uint64 // messages
 	SentBytes uint64

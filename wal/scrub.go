@@ -292,5 +292,6 @@ func (l *Log) Cure() raft.Index {
 	return index
 }
 
-// Rot counts the files that scrubs have found damaged since the log was opened, and those of them that were replaced.
+// Rot counts the files in which scrubs have found corruption since the log was opened, and those of them that were
+// replaced.
 func (l *Log) Rot() (found, replaced uint64) { return l.rot.found.Load(), l.rot.replaced.Load() }

@@ -56,7 +56,7 @@ type Acquire struct {
 	AtLeast time.Duration
 	// AtMost is its maximum time.
 	AtMost time.Duration
-	// Shape says who may hold the lock at the same time.
+	// Shape is the lock mode, which says who may hold the lock at the same time.
 	Shape lockfsm.Shape
 	// WaitLimit bounds a Wait of lockfsm.Forever: see lockfsm.Acquire.
 	WaitLimit time.Duration

@@ -48,7 +48,8 @@ func Token(ctx context.Context) (fence.Token, error) {
 	return token, nil
 }
 
-// Seat returns the seat of an incoming call. The error is a status with the code InvalidArgument.
+// Seat returns the seat of an incoming call, which is its permit of a semaphore. The error is a status with the code
+// InvalidArgument.
 func Seat(ctx context.Context) (int, error) {
 	if values := metadata.ValueFromIncomingContext(ctx, SeatKey); len(values) == 1 {
 		if seat, err := strconv.ParseUint(values[0], 10, 16); err == nil && seat != 0 {
