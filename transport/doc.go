@@ -30,7 +30,7 @@
 //
 // Framed connections (framed.go) carry the same frames on the same port without gRPC, which costs several times as much
 // as the frames themselves when each client has its own connection. One goroutine reads all of them, and another one
-// writes to them (package poller). The server tells the protocols apart by the first bytes of a connection
+// writes to them (package socket). The server tells the protocols apart by the first bytes of a connection
 // (protocol.go). Both keep track of a client's calls in the same way (conversation.go).
 //
 // The node receives each request as a Call, and answers through its Caller. When a caller disconnects, Hangup tells the

@@ -16,7 +16,7 @@
 // gone, another member led.
 //
 // Every connection goes through a proxy (network_proxy.go), and there is one link for each direction between two hosts,
-// which all of their connections share (network_link.go). A link can be blocked, slowed or made lossy by itself. TCP
+// which all of their connections share (package testbed). A link can be blocked, slowed or made lossy by itself. TCP
 // loses no bytes, so the proxies lose none either. A lost packet comes a retransmission later, with all that was sent
 // after it. A blocked link is a pause of which neither end hears, and what was sent into it arrives when it is over,
 // even if the sender has given up. A new connection is accepted by the proxy while its link is blocked, and gets no
