@@ -222,6 +222,7 @@ func (n *Node) receive(envelope Envelope) {
 	case *PreVote: // changes neither the term nor the vote
 		n.onPreVote(from, m)
 		n.tellRemoved(from, envelope.Incarnation)
+		n.requestFromUnknown(from, envelope.Incarnation)
 		return
 	case *Fetch: // changes nothing
 		n.onFetch(from, m)

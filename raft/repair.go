@@ -191,6 +191,19 @@ func (n *Node) requestMissing() {
 	}
 }
 
+// requestFromUnknown asks the sender of a pre-vote for what is missing, if requestMissing does not ask it. The damage may
+// have taken every membership with that node, which can't be elected while this member claims a longer log.
+func (n *Node) requestFromUnknown(sender ID, incarnation uint64) {
+	if n.logIntact() || n.leader != 0 || has(n.Known(), sender, incarnation) {
+		return
+	}
+	if n.lacksSnapshot() {
+		n.deliver(n.envelope(sender, n.snapshotRequest()))
+	} else if request := n.nextFetch(); request != nil {
+		n.deliver(n.envelope(sender, request))
+	}
+}
+
 // members are the nodes of the memberships after the hole. A node that joined last may be the only one that can help.
 func (c *damagedLog) members() (members []Member) {
 	if c == nil {

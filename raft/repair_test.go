@@ -291,3 +291,15 @@ func TestASnapshotFillsAHoleWithoutALeader(t *testing.T) {
 		require.NotZero(t, a.node.Leader())
 	}
 }
+
+// The entry that added a node may be among the lost ones.
+func TestADamagedMemberAsksACandidateThatItDoesNotKnow(t *testing.T) {
+	stored := withLog(3, 2)
+	stored.Damage = &Damage{End: Position{4, 2}, Behind: [][]Entry{entriesOf(4, 2)}}
+	s := newSolo(t, stored)
+	preVote := &PreVote{Term: 2, LastIndex: 3, LastTerm: 2, Attempt: 1}
+	require.EqualValues(t, 4, one[*Fetch](t, s.hear(4, preVote), 4).Index)
+	require.Empty(t, only[*Fetch](s.hear(2, preVote), 2), "known members are asked when the timer expires")
+	s.hear(2, &Append{Term: 2, PrevIndex: 2, PrevTerm: 2})
+	require.Empty(t, only[*Fetch](s.hear(4, preVote), 4), "the leader sends what is missing")
+}

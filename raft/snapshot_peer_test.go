@@ -12,6 +12,16 @@ import (
 // Two of three members have lost their snapshots, and have an entry that they committed. The third has a snapshot, but
 // lacks the entry. None of them can be elected. Together they have everything.
 func TestASnapshotComesWithoutALeader(t *testing.T) {
+	t.Run("they know the members", func(t *testing.T) { snapshotComesWithoutALeader(t, (*Stored).loseSnapshot) })
+	t.Run("they know nobody", func(t *testing.T) {
+		snapshotComesWithoutALeader(t, func(s *Stored) {
+			s.loseSnapshot()
+			s.Snapshot.Membership = Membership{}
+		})
+	})
+}
+
+func snapshotComesWithoutALeader(t *testing.T, lose func(*Stored)) {
 	s := newScenario(t, 3)
 	for _, a := range s.hosts {
 		a.durable.Term = 3
@@ -19,8 +29,8 @@ func TestASnapshotComesWithoutALeader(t *testing.T) {
 		a.durable.Entries = entriesOf(6, 2, 3)
 	}
 	s.hosts[2].durable.Entries = entriesOf(6, 2)
-	s.hosts[0].durable.loseSnapshot()
-	s.hosts[1].durable.loseSnapshot()
+	lose(&s.hosts[0].durable)
+	lose(&s.hosts[1].durable)
 	for _, a := range s.hosts {
 		s.start(a)
 	}
