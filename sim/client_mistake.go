@@ -25,6 +25,12 @@ const (
 	mistakeKinds
 )
 
+var mistakeNames = [mistakeKinds]string{
+	releasesUnknownHandle: "released an unknown handle",
+	asksForInvalidName:    "asked for a name that is invalid",
+	asksForUnreadableName: "asked for a name that can't be encoded",
+}
+
 // makeMistake sometimes makes a request that must be refused.
 func (c *client) makeMistake() {
 	d := c.mistakeDraws
@@ -80,7 +86,7 @@ func (c *client) checkMistakeRefused(handle session.Handle, outcome session.Even
 		asksForUnreadableName: invalid || unknown, // if the route has changed meanwhile
 	}[handle&3]
 	if granted || !named && !errors.Is(rejected.Err, session.ErrTooManyRequests) && c.session.Until() != 0 {
-		c.world.fail(oracle.Reply, "client %d has made mistake %d, and is told %T%+v", c.place+1, handle&3, outcome, outcome)
+		c.world.fail(oracle.Reply, "client %d has %s, and is told %s", c.place+1, mistakeNames[handle&3], describe(outcome))
 	}
 	c.world.hit(probe.MistakeRefused)
 }

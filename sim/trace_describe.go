@@ -29,7 +29,7 @@ func nameOf(value any) string {
 	case session.Reason:
 		return nameAt(reasons, int(v))
 	case server.HoldState:
-		return nameAt([]string{"", "Waiting", "Held", "NotRenewed", "Busy", "Lost", "Released"}, int(v))
+		return nameAt([]string{"", "Waiting", "Held", "NotRenewed", "Busy", "Lost", "Released", "Invalid", "Deferred"}, int(v))
 	case server.TicketAction:
 		return nameAt([]string{"Hold", "Release", "Cancel"}, int(v))
 	case session.State:

@@ -46,6 +46,25 @@ func (w *world) traceEntry(e *raft.Entry) {
 		e.Index, e.Term, trace.Round(e.Time), rafttrace.DescribeEntry(e, (*member)(nil))))
 }
 
+// traceInterruptedDrain records the entries that a member has begun to apply in a drain that an assertion has ended.
+// The record learns of entries only after a drain, but the member's lock machine knows how far it has come.
+func (w *world) traceInterruptedDrain() {
+	log := w.Log()
+	states := log.StatesBefore(log.Last() + 1)
+	for _, m := range w.members {
+		state := states[trace.ServerPlace(int(m.id))]
+		if state == nil || state.Role == trace.Down || !m.Running() {
+			continue
+		}
+		for _, e := range m.Node().Entries(raft.Index(state.Applied + 1)) {
+			if uint64(e.Index) <= m.server.Machine().Revision() {
+				log.Enter(m.event(trace.Lock, "applies entry %d, with the cluster time %v: %s",
+					e.Index, trace.Round(e.Time), rafttrace.DescribeEntry(&e, m)))
+			}
+		}
+	}
+}
+
 // traceApplied records what the machine under test has done with an entry, before any oracle has seen it.
 func (w *world) traceApplied(machine *lockfsm.Machine, command lockfsm.Command, applied *lockfsm.Applied) {
 	log := w.Log()

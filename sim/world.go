@@ -109,6 +109,7 @@ func Run(config Config) (report Report) {
 	case destroyed:
 		w.checkDamageNoticed()
 	default:
+		w.Log().Resume(0) // the last event is not why nothing happens
 		w.judge.CheckNobodyStarved(config.Duration, w.livenessTimeout())
 		oracle.Fail(oracle.Liveness, "%v after a majority had healed, %s", w.livenessTimeout(), w.whyNotConverged())
 	}

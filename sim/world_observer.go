@@ -22,7 +22,7 @@ import (
 func newJudge(w *world) *oracle.Judge {
 	return oracle.New(oracle.Config{
 		Environment: w.Environment, Seed: w.config.Seed, Only: oracle.Name(w.config.Judge),
-		Observer: observer{w}, Hits: &w.probes, Describe: describe, HasFasterLeader: w.hasFasterLeader,
+		Observer: observer{w}, Hits: &w.probes, NameOf: nameOf, HasFasterLeader: w.hasFasterLeader,
 	})
 }
 

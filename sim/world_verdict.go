@@ -69,6 +69,9 @@ func (w *world) verdict(cause any, report *Report) {
 	if cause == nil && (w.grants == 0 || long && w.grants == w.probeGrants && !w.scriptServed) && !w.majorityDestroyed() {
 		cause = oracle.Violation{Oracle: oracle.Exercise, Message: "nobody was granted anything while there were faults"}
 	}
+	if found, isFinding := cause.(oracle.Violation); w.Log() != nil && (!isFinding || found.Oracle == oracle.Assertion) {
+		w.traceInterruptedDrain()
+	}
 	report.setVerdict(w.Environment, cause)
 	if w.Log() == nil {
 		return
@@ -117,10 +120,13 @@ func (r *Report) setVerdict(e *environment.Environment, cause any) {
 
 // traceViolation is called while the panic that has ended the run is still on the stack.
 func (r *Report) traceViolation(log *trace.Log, cause any) {
-	found, _ := cause.(oracle.Violation)
+	found, isFinding := cause.(oracle.Violation)
 	log.Fail(trace.Violation{
 		Oracle: string(r.Oracle), Guarantee: oracle.Name(r.Oracle).Promise(), Message: r.Message, Stack: trace.Functions(string(debug.Stack())),
 	}, found.Causes)
+	if !isFinding {
+		log.Violation.Handling = log.Current()
+	}
 }
 
 // productPackages are the packages whose panics are faults of the product, as they appear in a stack.

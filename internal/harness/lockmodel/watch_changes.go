@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockd/internal/harness/trace"
 	"lockd/lockfsm"
 	"lockd/server"
 )
@@ -49,14 +50,22 @@ func wrongEvents(asked server.Watch, events []lockfsm.Event, happened iter.Seq[*
 		switch {
 		case !strings.HasPrefix(e.Name, asked.Prefix):
 		case asked.Listing && (e.Name > asked.AfterName || e.Name == asked.AfterName && e.Place > asked.AfterPlace):
-		case len(changes) == 0 || !Same(e, &changes[0]):
-			return fmt.Sprintf("the next event should be number %d of entry %d, in which %q is %v", e.Index, e.Revision, e.Name, e.Kind)
+		case len(changes) == 0:
+			return "it lacks " + nameEvent(e)
+		case e.Revision != changes[0].Revision || e.Index != changes[0].Index:
+			return fmt.Sprintf("it has %s, and the next one should be %s", nameEvent(&changes[0]), nameEvent(e))
+		case !Same(e, &changes[0]):
+			return fmt.Sprintf("in %s, %s", nameEvent(e), trace.Difference(&changes[0], e, nil))
 		default:
 			changes = changes[1:]
 		}
 	}
 	if len(changes) > 0 {
-		return "it has events that the log does not have between the two cursors"
+		return fmt.Sprintf("it has %s, which the log does not have between the two cursors", nameEvent(&changes[0]))
 	}
 	return ""
+}
+
+func nameEvent(e *lockfsm.Event) string {
+	return fmt.Sprintf("event %d of entry %d (lock %s, %v)", e.Index, e.Revision, trace.LockName(e.Name), e.Kind)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"lockd/internal/harness/trace"
 	"lockd/lockfsm"
 	"lockd/server"
 )
@@ -18,30 +19,31 @@ type Copy struct {
 
 // grantKey has no place for an exclusive grant, so that a second one of the same lock is noticed.
 type grantKey struct {
-	name  string
-	place lockfsm.Place
+	Name  string
+	Place lockfsm.Place
 }
 
 func keyOf(e *lockfsm.Event) grantKey {
 	if e.Shape == lockfsm.Exclusive {
-		return grantKey{name: e.Name}
+		return grantKey{Name: e.Name}
 	}
 	return grantKey{e.Name, e.Place}
 }
 
+// The fields of keys, grants and waits are exported so that package trace describes them.
 type copiedGrant struct {
-	shape        lockfsm.Shape
-	seat         lockfsm.Seat
-	token        lockfsm.Token
-	session      lockfsm.SessionID // zero: the lock is kept
-	owner, value string
-	revoked      bool
+	Shape        lockfsm.Shape
+	Seat         lockfsm.Seat
+	Token        lockfsm.Token
+	Session      lockfsm.SessionID // zero: the lock is kept
+	Owner, Value string
+	Revoked      bool
 }
 
 type copiedWait struct {
-	name, value string
-	session     lockfsm.SessionID
-	shape       lockfsm.Shape
+	Name, Value string
+	Session     lockfsm.SessionID
+	Shape       lockfsm.Shape
 }
 
 // NewCopy returns the state in which no lock is held.
@@ -71,15 +73,15 @@ func (c Copy) Clone() Copy { return Copy{maps.Clone(c.grants), maps.Clone(c.wait
 // Under returns the state of the locks whose names begin with prefix.
 func (c Copy) Under(prefix string) Copy {
 	part := c.Clone()
-	maps.DeleteFunc(part.grants, func(k grantKey, _ copiedGrant) bool { return !strings.HasPrefix(k.name, prefix) })
-	maps.DeleteFunc(part.waits, func(_ lockfsm.Place, w copiedWait) bool { return !strings.HasPrefix(w.name, prefix) })
+	maps.DeleteFunc(part.grants, func(k grantKey, _ copiedGrant) bool { return !strings.HasPrefix(k.Name, prefix) })
+	maps.DeleteFunc(part.waits, func(_ lockfsm.Place, w copiedWait) bool { return !strings.HasPrefix(w.Name, prefix) })
 	return part
 }
 
 // TakenNames returns the names of the locks that have grants, in order.
 func (c Copy) TakenNames() (names []string) {
 	for key := range c.grants {
-		names = append(names, key.name)
+		names = append(names, key.Name)
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
@@ -87,16 +89,19 @@ func (c Copy) TakenNames() (names []string) {
 
 // Holder returns the token and the session of a lock's exclusive grant, or zeros.
 func (c Copy) Holder(name string) (lockfsm.Token, lockfsm.SessionID) {
-	grant := c.grants[grantKey{name: name}]
-	return grant.token, grant.session
+	grant := c.grants[grantKey{Name: name}]
+	return grant.Token, grant.Session
 }
 
 // Differs returns how the copy differs from the true state, or "".
 func (c Copy) Differs(should Copy) string {
-	if maps.Equal(c.grants, should.grants) && maps.Equal(c.waits, should.waits) {
-		return ""
+	switch {
+	case !maps.Equal(c.grants, should.grants):
+		return "its events give the watcher wrong grants: " + trace.Difference(c.grants, should.grants, nil)
+	case !maps.Equal(c.waits, should.waits):
+		return "its events give the watcher wrong waiters: " + trace.Difference(c.waits, should.waits, nil)
 	}
-	return fmt.Sprintf("its events give the state %+v, and should give %+v", c, should)
+	return ""
 }
 
 // Follow applies an answer to the copy. It returns which event is impossible, or "".
@@ -106,7 +111,7 @@ func (c *Copy) Follow(answer server.Watched) string {
 	}
 	for i := range answer.Events {
 		if !c.Apply(&answer.Events[i]) {
-			return fmt.Sprintf("event %d is impossible after the earlier ones", i+1)
+			return fmt.Sprintf("event %d is impossible after the earlier ones: %s", i+1, trace.Describe(answer.Events[i], nil))
 		}
 	}
 	return ""
@@ -124,7 +129,7 @@ func (c Copy) Apply(e *lockfsm.Event) (possible bool) {
 	before, taken := c.grants[keyOf(e)]
 	after := copiedGrant{e.Shape, e.Seat, e.Token, e.Session, e.Owner, string(e.Value), e.Revocation != nil}
 	if e.Kept {
-		after.session = 0
+		after.Session = 0
 	}
 	c.grants[keyOf(e)] = after
 	switch {
@@ -134,5 +139,5 @@ func (c Copy) Apply(e *lockfsm.Event) (possible bool) {
 	case e.Kind != lockfsm.EventRevoked && !e.Kept:
 		delete(c.grants, keyOf(e))
 	}
-	return before.token == e.Token && (before.session == 0) == (e.Kind == lockfsm.EventFreed)
+	return before.Token == e.Token && (before.Session == 0) == (e.Kind == lockfsm.EventFreed)
 }

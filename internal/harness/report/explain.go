@@ -13,12 +13,11 @@ import (
 // It knows no oracle. It follows causes back from the violation, and from the events that concern what the oracle's
 // sentence names: servers, clients, entries, terms, tokens, sessions, locks and files (explain_choose.go). Every line
 // is a fact of the record. None says whose fault the failure is, because the place at which a bug shows is often not
-// where it is.
+// where it is. No sentence is cut, since any part of it may be the one that matters.
 
 const (
-	maxWidth        = 240 // characters of an event's sentence
 	messageWidth    = 160
-	maxMessageLines = 5
+	maxMessageLines = 6
 	maxFunctions    = 3
 	maxStates       = 2
 )
@@ -35,11 +34,10 @@ type Line struct {
 // Explain describes the violation of a log in at most maxLines lines, of which there must be room for 15. It returns
 // nil if no oracle has fired.
 func Explain(log *trace.Log, maxLines int) []Line {
-	v := log.Violation
-	if v == nil {
+	if log.Violation == nil {
 		return nil
 	}
-	head, tail := describeViolation(v), append(describeLockStates(log), describeStates(log)...)
+	head, tail := describeViolation(log), append(describeLockStates(log), describeStates(log)...)
 	events := eventLines(log, choose(log, maxLines-len(head)-len(tail)-1))
 	if len(events) > 0 {
 		head = append(head, Line{Text: eventsHeading})
@@ -47,7 +45,8 @@ func Explain(log *trace.Log, maxLines int) []Line {
 	return append(append(head, events...), tail...)
 }
 
-func describeViolation(v *trace.Violation) (lines []Line) {
+func describeViolation(log *trace.Log) (lines []Line) {
+	v := log.Violation
 	add := func(label, text string) { lines = append(lines, Line{Text: fmt.Sprintf("%-10s%s", label, text)}) }
 	add("expected:", fmt.Sprintf("%s (%s)", v.Guarantee, v.Oracle))
 	message, _, _ := strings.Cut(v.Message, "\ngoroutine ") // Stack has the part of that which matters
@@ -56,7 +55,11 @@ func describeViolation(v *trace.Violation) (lines []Line) {
 		add(label, part)
 		lines[len(lines)-1].Event, label = v.Event, ""
 	}
-	if len(v.Stack) > 0 {
+	if handled := log.Event(v.Handling); handled != nil {
+		add("handling:", handled.Text)
+		lines[len(lines)-1].Event = v.Handling
+	}
+	if len(v.Stack) > 0 && !isOfDrill(log) { // the last step of a drill has its stack
 		add("found in:", strings.Join(v.Stack[:min(maxFunctions, len(v.Stack))], " < "))
 	}
 	if v.Remark != "" {
@@ -65,21 +68,16 @@ func describeViolation(v *trace.Violation) (lines []Line) {
 	return lines
 }
 
-// wrap breaks a message into lines. One that is too long loses its middle, since what was expected often comes last.
+// wrap breaks a message into at most maxMessageLines lines, of which the last one takes all that is left.
 func wrap(message string) (lines []string) {
 	line := ""
 	for word := range strings.FieldsSeq(message) {
-		if line != "" && len(line)+1+len(word) > messageWidth {
+		if line != "" && len(line)+1+len(word) > messageWidth && len(lines) < maxMessageLines-1 {
 			lines, line = append(lines, line), ""
 		}
-		line = strings.TrimPrefix(line+" "+trace.Shorten(word, messageWidth), " ")
+		line = strings.TrimPrefix(line+" "+word, " ")
 	}
-	if lines = append(lines, line); len(lines) > maxMessageLines {
-		const last = maxMessageLines / 2
-		lines = append(lines[:maxMessageLines-last], lines[len(lines)-last:]...)
-		lines[maxMessageLines-last] = "… " + lines[maxMessageLines-last]
-	}
-	return lines
+	return append(lines, line)
 }
 
 // eventLines returns a line for each of some events that the log still has. Of the lines that share a time and a
@@ -95,7 +93,11 @@ func eventLines(log *trace.Log, chosen []trace.ID) (lines []Line) {
 		if previous != nil && previous.Number == e.Number {
 			when = strings.Repeat(" ", len(when))
 		}
-		lines = append(lines, Line{when + " " + trace.Shorten(e.Text, maxWidth) + describeCauses(log, e), id})
+		if previous != nil && e.Place == trace.DrillPlace {
+			last := &lines[len(lines)-1]
+			last.Text += describeSkipped(last.Event, id)
+		}
+		lines = append(lines, Line{when + " " + e.Text + describeCauses(log, e), id})
 		previous = e
 	}
 	return lines
@@ -117,7 +119,8 @@ func describeCauses(log *trace.Log, e *trace.Event) string {
 	return "  [after " + strings.Join(numbers, ", ") + "]"
 }
 
-// describeStates describes the servers that the violation concerns, as they were then.
+// describeStates describes the servers that the violation concerns, as they were then: those that it names, and
+// those whose answers or messages have led to it.
 func describeStates(log *trace.Log) (lines []Line) {
 	if isOfDrill(log) || isFoundInEntry(log) {
 		return nil
@@ -125,13 +128,14 @@ func describeStates(log *trace.Log) (lines []Line) {
 	states := log.StatesBefore(log.Focus())
 	places := placesOf(log)
 	for _, answer := range contradictedAnswers(log) {
-		if place := log.Event(answer).Place; !slices.Contains(places, place) {
-			places = append(places, place)
-		}
+		places = append(places, log.Event(answer).Place)
 	}
-	for _, place := range places {
-		if s := states[place]; s != nil && len(lines) < maxStates {
-			lines = append(lines, Line{Text: fmt.Sprintf("%-10s%s", place+":", trace.Shorten(describeState(s), maxWidth))})
+	if cause := log.Event(log.Event(log.Violation.Event).Causes[0]); cause != nil {
+		places = append(places, cause.Peer)
+	}
+	for i, place := range places {
+		if s := states[place]; s != nil && len(lines) < maxStates && !slices.Contains(places[:i], place) {
+			lines = append(lines, Line{Text: fmt.Sprintf("%-10s%s", place+":", describeState(s))})
 		}
 	}
 	return lines

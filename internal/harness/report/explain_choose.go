@@ -24,12 +24,13 @@ var (
 	faults         = offer{84, 6}  // of the run
 	named          = offer{88, 14} // the events of one kind that name an entry, a token or a file of the violation
 	namedBroadly   = offer{76, 10} // the same for a session, a lock or a term, which many events name
-	pending        = offer{100, 3} // the entries at which an assertion of the lock machine may have failed
-	lastDecided    = offer{90, 6}  // what the entries before those have decided
+	lastDecided    = offer{90, 6}  // what the entries before a failed assertion of the lock machine have decided
+	namedTogether  = offer{92, 9}  // the events of one kind that name several such things
 	queues         = offer{96, 5}  // who has joined or left the queue of a lock of the violation
 	majorAtPlace   = offer{78, 6}  // rare events at a server or client of the violation
 	majorAtMachine = offer{66, 30} // the same for a violation of the lock machine
 	anyAtPlace     = offer{66, 4}
+	betweenPlaces  = offer{86, 5}  // messages that one place of the violation has received from another
 	sameMessage    = offer{88, 8}  // earlier messages of the type that was received last before the violation
 	whileServing   = offer{98, 5}  // what a server did between a call and its answer, if the history contradicts that
 	namedRoutine   = offer{86, 20} // at such a place, the heartbeats of a type that the violation speaks of
@@ -41,6 +42,8 @@ const (
 	causeOfNamed = 16
 	// elsewhere is how much less an event is worth that happens at no place of the violation.
 	elsewhere = 10
+	// beneathCalls is how much less routine replication is worth if the violation is found at a client.
+	beneathCalls = 20
 )
 
 // chooser scores the events of one log.
@@ -54,11 +57,24 @@ type chooser struct {
 
 // choose returns up to count events that led to the violation, in their order.
 func choose(log *trace.Log, count int) []trace.ID {
-	if isOfDrill(log) {
-		return lastSteps(log, count)
-	}
 	c := &chooser{log: log, places: placesOf(log), message: strings.ToLower(log.Violation.Message), scores: map[trace.ID]int{}}
-	c.ofLocks = isOfLockMachine(log)
+	c.ofLocks = isFoundInEntry(log)
+	if isOfDrill(log) {
+		c.offerSteps()
+	} else {
+		c.offerEvents()
+	}
+	best := slices.SortedFunc(maps.Keys(c.scores), func(a, b trace.ID) int {
+		return cmp.Or(cmp.Compare(c.scores[b], c.scores[a]), cmp.Compare(b, a))
+	})
+	best = best[:min(count, len(best))]
+	slices.Sort(best)
+	return best
+}
+
+// offerEvents looks at a violation of the cluster in each way.
+func (c *chooser) offerEvents() {
+	log := c.log
 	violation, topics := log.Event(log.Violation.Event), topicsOf(log)
 	for _, cause := range violation.Causes {
 		c.followCauses(cause, 0)
@@ -68,89 +84,25 @@ func choose(log *trace.Log, count int) []trace.ID {
 	if earlier := min(violation.Causes[0], violation.Causes[1]); earlier != 0 {
 		c.lookBackForNames(earlier, topics)
 	}
-	if isMachineAssertion(log) {
-		c.offerPendingEntries()
+	if c.ofLocks && log.Violation.Handling != 0 {
+		c.offerLastDecisions()
 	}
 	for _, answer := range contradictedAnswers(log) {
 		c.offerServing(answer)
 	}
 	c.offerSameMessages(violation.Causes[0])
 	c.dropSendings()
-	best := slices.SortedFunc(maps.Keys(c.scores), func(a, b trace.ID) int {
-		return cmp.Or(cmp.Compare(c.scores[b], c.scores[a]), cmp.Compare(b, a))
-	})
-	best = best[:min(count, len(best))]
-	slices.Sort(best)
-	return best
-}
-
-// isOfDrill reports whether the violation was found in a drill, which nothing in the cluster has led to.
-func isOfDrill(log *trace.Log) bool { return log.Event(log.Violation.Event).Place == trace.DrillPlace }
-
-func lastSteps(log *trace.Log, count int) (steps []trace.ID) {
-	const inDetail = 8
-	for id := log.Event(log.Violation.Event).Causes[0]; log.Event(id) != nil && len(steps) < count; id = log.Event(id).Causes[0] {
-		if len(steps) < inDetail || log.Event(id).Level != trace.Detail {
-			steps = append(steps, id)
-		}
-	}
-	slices.Reverse(steps)
-	return steps
-}
-
-// placesOf returns the servers and clients that the violation names, and then the place at which it was found.
-func placesOf(log *trace.Log) (places []trace.Place) {
-	add := func(place trace.Place) {
-		if place != "" && !slices.Contains(places, place) {
-			places = append(places, place)
-		}
-	}
-	for topic := range trace.Topics(log.Violation.Message) {
-		add(topic.Place())
-	}
-	add(log.Event(log.Violation.Event).Place)
-	return places
-}
-
-// contradictedAnswers returns where the answers were sent that contradict each other in a history, the later one first.
-func contradictedAnswers(log *trace.Log) (answers []trace.ID) {
-	causes := log.Event(log.Violation.Event).Causes
-	if causes[1] == 0 {
-		return nil
-	}
-	for _, id := range []trace.ID{max(causes[0], causes[1]), min(causes[0], causes[1])} {
-		if received := log.Event(id); received != nil {
-			if sent := log.Event(received.Causes[0]); sent != nil && sent.Kind == trace.Send && sent.Causes[1] != 0 {
-				answers = append(answers, received.Causes[0])
-			}
-		}
-	}
-	return answers
-}
-
-// wholeStatus matches a printed value that is so large that its fields say nothing of what the violation is about.
-var wholeStatus = regexp.MustCompile(`\{.{400,}\}`)
-
-// topicsOf returns what the violation names beside servers and clients. For one of the lock machine it adds the locks
-// of the entries.
-func topicsOf(log *trace.Log) (topics []trace.Topic) {
-	const maxTopics = 8
-	named := slices.Collect(trace.Topics(wholeStatus.ReplaceAllString(log.Violation.Message, "")))
-	if isOfLockMachine(log) && !slices.ContainsFunc(named, func(t trace.Topic) bool { return t.Kind == trace.LockTopic }) {
-		named = append(named, locksOfFailedEntries(log)...)
-	}
-	for _, topic := range named {
-		if topic.Place() == "" && !slices.Contains(topics, topic) && len(topics) < maxTopics {
-			topics = append(topics, topic)
-		}
-	}
-	return topics
 }
 
 func (c *chooser) offer(id trace.ID, score int) {
-	if e := c.log.Event(id); e != nil && !c.leavesOut(e) {
-		c.keep(id, score)
+	e := c.log.Event(id)
+	if e == nil || c.leavesOut(e) {
+		return
 	}
+	if isRoutineReplication(e) && len(c.places) > 0 && !slices.ContainsFunc(c.places, isServer) {
+		score -= beneathCalls
+	}
+	c.keep(id, score)
 }
 
 // keep is like offer, also for an event that is usually left out.
@@ -185,6 +137,7 @@ type series struct {
 	offer offer
 	topic int
 	kind  trace.Kind
+	level trace.Level
 	place trace.Place
 	word  string
 }
@@ -207,7 +160,7 @@ func (c *chooser) lookBack(focus trace.ID, topics []trace.Topic) {
 			c.offerHeartbeat(id, next)
 			continue
 		}
-		if e.Number == c.log.Event(focus).Number && e.At == c.log.Event(focus).At {
+		if e.Number == c.log.Event(focus).Number && e.At == c.log.Event(focus).At && !isAnswer(e) {
 			c.offer(id, next(series{offer: sameEvent, kind: e.Kind}))
 		}
 		if e.Kind == trace.Fault && e.Level != trace.Detail {
@@ -229,6 +182,9 @@ func (c *chooser) offerAtPlace(id trace.ID, next func(series) int) {
 	} else {
 		c.offer(id, next(series{offer: anyAtPlace, place: e.Place}))
 	}
+	if e.Kind == trace.Receive && slices.Contains(c.places, e.Peer) {
+		c.offer(id, next(series{offer: betweenPlaces}))
+	}
 	if e.Level != trace.Detail {
 		c.offer(id, next(series{offer: major, place: e.Place}))
 	}
@@ -249,8 +205,8 @@ func (c *chooser) lookBackForNames(from trace.ID, topics []trace.Topic) {
 func (c *chooser) offerServing(answer trace.ID) {
 	sent, position := c.log.Event(answer), 0
 	for id := answer - 1; id > max(sent.Causes[1], c.log.First()); id-- {
-		if e := c.log.Event(id); e.Place == sent.Place && e.Kind != trace.Disk {
-			c.offer(id, whileServing.at(position))
+		if e := c.log.Event(id); e.Place == sent.Place && e.Kind != trace.Disk && !c.leavesOut(e) {
+			c.keep(id, whileServing.at(position))
 			position++
 		}
 	}
@@ -272,16 +228,27 @@ func (c *chooser) offerSameMessages(id trace.ID) {
 	}
 }
 
-func (c *chooser) offerNamed(id trace.ID, topics []trace.Topic, next func(series) int) {
+// namedTopics returns the indexes of those topics that an event tells of.
+func namedTopics(e *trace.Event, topics []trace.Topic) (indexes []int) {
 	if len(topics) == 0 {
-		return
+		return nil
 	}
-	e, seen := c.log.Event(id), -1
 	for topic := range trace.Topics(e.Text) {
-		at := slices.IndexFunc(topics, topic.Overlaps)
-		if at < 0 || at == seen || !tellsOf(e, topic) {
-			continue
+		if at := slices.IndexFunc(topics, topic.Overlaps); at >= 0 && tellsOf(e, topic) && !slices.Contains(indexes, at) {
+			indexes = append(indexes, at)
 		}
+	}
+	return indexes
+}
+
+func (c *chooser) offerNamed(id trace.ID, topics []trace.Topic, next func(series) int) {
+	e := c.log.Event(id)
+	indexes := namedTopics(e, topics)
+	if len(indexes) > 1 {
+		c.offer(id, next(series{offer: namedTogether, kind: e.Kind})-c.penalty(e))
+	}
+	for _, at := range indexes {
+		topic := topics[at]
 		s := series{offer: named, topic: at, kind: e.Kind}
 		if isBroad(topic) {
 			s.offer = namedBroadly
@@ -297,7 +264,6 @@ func (c *chooser) offerNamed(id trace.ID, topics []trace.Topic, next func(series
 		if cause := c.log.Event(e.Causes[0]); cause != nil && cause.Level != trace.Heartbeat {
 			c.offer(e.Causes[0], score-causeOfNamed)
 		}
-		seen = at
 	}
 }
 
@@ -327,7 +293,7 @@ func isBroad(t trace.Topic) bool {
 func tellsOf(e *trace.Event, topic trace.Topic) bool {
 	switch topic.Kind {
 	case trace.TermTopic:
-		return e.Level != trace.Detail
+		return e.Level != trace.Detail && e.Kind != trace.Drill
 	case trace.SessionTopic, trace.LockTopic:
 		return e.Kind != trace.Entry && e.Kind != trace.Send
 	}

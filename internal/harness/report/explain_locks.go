@@ -13,15 +13,6 @@ import (
 
 const maxLockStates = 2
 
-// isOfLockMachine reports whether the violation is one of the lock machine.
-func isOfLockMachine(log *trace.Log) bool { return isMachineAssertion(log) || isFoundInEntry(log) }
-
-// isMachineAssertion reports whether an assertion of a server's lock machine has failed.
-func isMachineAssertion(log *trace.Log) bool {
-	stack := log.Violation.Stack
-	return len(stack) > 0 && strings.Contains(stack[0], "(lockfsm/")
-}
-
 // isFoundInEntry reports whether the violation was found in what a committed entry has done, and concerns no server.
 func isFoundInEntry(log *trace.Log) bool {
 	v := log.Violation
@@ -50,60 +41,18 @@ func isRoutineReplication(e *trace.Event) bool {
 
 func isServer(place trace.Place) bool { return strings.HasPrefix(string(place), "server ") }
 
-// failedEntries returns the events that tell of the entry at which the lock machine has gone wrong. A failed assertion
-// stops a server before the record learns what it has applied, so the entry is any that it was about to apply.
-func failedEntries(log *trace.Log) (events []trace.ID) {
-	violation := log.Event(log.Violation.Event)
-	if isFoundInEntry(log) {
-		for id := violation.Causes[0]; id < log.Violation.Event; id++ {
-			events = append(events, id)
-		}
-		return events
-	}
-	state := log.StatesBefore(log.Violation.Event)[violation.Place]
-	if !isMachineAssertion(log) || state == nil {
-		return nil
-	}
-	for id, index := log.Violation.Event, state.Commit; id >= log.First() && index > state.Applied; id-- {
-		if appended := appendedEntry(log.Event(id)); appended > state.Applied && appended <= index {
-			events, index = append(events, id), appended-1
+// topicsOfFailedEntry returns the locks and sessions that the entry names or has changed, if isFoundInEntry.
+func topicsOfFailedEntry(log *trace.Log) (topics []trace.Topic) {
+	for id := log.Event(log.Violation.Event).Causes[0]; id < log.Violation.Event; id++ {
+		if e := log.Event(id); e.Kind != trace.LockState {
+			topics = append(topics, topicsOfKinds(e.Text, trace.LockTopic, trace.SessionTopic)...)
 		}
 	}
-	slices.Reverse(events)
-	return events
+	return topics
 }
 
-// appendedEntry returns the index of the entry if the event shows a leader appending it, and otherwise 0.
-func appendedEntry(e *trace.Event) (index uint64) {
-	if e.Kind == trace.Entry && strings.Contains(e.Text, "at cluster time") {
-		for topic := range trace.Topics(e.Text) {
-			if topic.Kind == trace.EntryTopic {
-				return topic.From
-			}
-		}
-	}
-	return 0
-}
-
-// locksOfFailedEntries returns the locks that the failedEntries name or have changed.
-func locksOfFailedEntries(log *trace.Log) (locks []trace.Topic) {
-	for _, id := range failedEntries(log) {
-		for topic := range trace.Topics(log.Event(id).Text) {
-			if topic.Kind == trace.LockTopic {
-				locks = append(locks, topic)
-			}
-		}
-	}
-	return locks
-}
-
-// offerPendingEntries offers what a failed assertion of the lock machine follows from: the entries that were to be
-// applied, though they are routine, and what the last ones before them have decided.
-func (c *chooser) offerPendingEntries() {
-	c.keep(c.log.Event(c.log.Violation.Event).Causes[0], causes.first)
-	for position, id := range failedEntries(c.log) {
-		c.keep(id, pending.at(position))
-	}
+// offerLastDecisions offers what the entries before a failed assertion have decided, since its sentence names nothing.
+func (c *chooser) offerLastDecisions() {
 	next := countSeries()
 	for id := c.log.Violation.Event; id >= c.log.First(); id-- {
 		if e := c.log.Event(id); isDecision(e) {
@@ -118,13 +67,34 @@ func describeLockStates(log *trace.Log) (lines []Line) {
 		if topic.Kind != trace.LockTopic || len(lines) == maxLockStates {
 			continue
 		}
-		prefix := fmt.Sprintf("lock %s, ", trace.LockName(topic.Name))
-		for id := log.Focus(); id >= log.First(); id-- {
-			if e := log.Event(id); e.Kind == trace.LockState && strings.HasPrefix(e.Text, prefix) {
-				lines = append(lines, Line{Text: e.Text})
-				break
-			}
+		if state := lockState(log, topic.Name); state != "" {
+			lines = append(lines, Line{Text: state})
 		}
 	}
 	return lines
+}
+
+// lockState returns the last description of a lock before the violation, or "".
+func lockState(log *trace.Log, name string) string {
+	prefix := fmt.Sprintf("lock %s, ", trace.LockName(name))
+	for id := log.Focus(); id >= log.First(); id-- {
+		if e := log.Event(id); e.Kind == trace.LockState && strings.HasPrefix(e.Text, prefix) {
+			return e.Text
+		}
+	}
+	return ""
+}
+
+// withHolder adds the first session of the first lock to topics that have no session. Renewals and expiries decide
+// what happens to a lock, and don't name it.
+func withHolder(log *trace.Log, topics []trace.Topic) []trace.Topic {
+	first := func(kind trace.TopicKind) int {
+		return slices.IndexFunc(topics, func(t trace.Topic) bool { return t.Kind == kind })
+	}
+	if lock := first(trace.LockTopic); lock >= 0 && first(trace.SessionTopic) < 0 {
+		if sessions := topicsOfKinds(lockState(log, topics[lock].Name), trace.SessionTopic); len(sessions) > 0 {
+			return append(topics, sessions[0])
+		}
+	}
+	return topics
 }

@@ -101,13 +101,58 @@ func TestADrillIsExplainedByItsOwnStepsAlone(t *testing.T) {
 	require.NotContains(t, text, "loses power")
 }
 
-func TestALongMessageKeepsBothEnds(t *testing.T) {
+func TestADrillShowsTheWritesThatAPowerLossHasUndone(t *testing.T) {
 	s := newStory()
+	steps := s.NewSteps()
+	steps.AddAt(trace.Detail, "writes to 01.segment")
+	for range 100 {
+		steps.AddAt(trace.Detail, "writes to 02.segment")
+	}
+	steps.AddFault("the power loss undoes writes of 01.segment")
+	s.AddSteps(steps)
+	require.Regexp(t, `writes to 01.segment  \[then \d+ not shown\]`, s.explain(t, "a record is missing"))
+}
+
+func TestNoSentenceIsCut(t *testing.T) {
+	s, filler := newStory(), strings.Repeat("and goes on ", 200)
 	s.busy()
-	text := s.explain(t, "begins "+strings.Repeat("and goes on ", 500)+"and ends\ngoroutine 1 [running]:\nmain.main()")
-	require.Contains(t, text, "begins and")
-	require.Contains(t, text, "and ends\n")
+	s.add(trace.Receive, trace.Detail, 1, 0, filler+"to its last field")
+	message := "begins " + filler + "has the difference " + filler + strings.Repeat("long", 100)
+	text := s.explain(t, message+"\ngoroutine 1 [running]:\nmain.main()")
+	require.Contains(t, strings.Join(strings.Fields(text), " "), message)
+	require.Contains(t, text, "to its last field")
 	require.NotContains(t, text, "goroutine")
+}
+
+func TestAnEventThatNamesSeveralTopicsIsFoundAmongThoseThatNameOne(t *testing.T) {
+	s := newStory()
+	s.add(trace.Receive, trace.Detail, 1, 0, "takes Acquire{Session:7 Name:a}")
+	for range 50 {
+		s.add(trace.Receive, trace.Detail, 1, 0, "takes Renew{Session:7}")
+		s.add(trace.Receive, trace.Detail, 1, 0, "takes Show{Name:a}")
+	}
+	require.Contains(t, s.explain(t, "session 7 waits for lock a"), "Acquire")
+}
+
+func TestAViolationAboutALockShowsTheRenewalsOfItsHolder(t *testing.T) {
+	s := newStory()
+	s.commit(1, "Renew{Sessions:[7]}", trace.Event{Kind: trace.LockState, Text: "lock a, after entry 1: holders: session 7"})
+	s.busy()
+	require.Contains(t, s.explain(t, "lock a has too little time left"), "Renew")
+}
+
+func TestAViolationAboutTwoServersShowsTheirMessages(t *testing.T) {
+	s := newStory()
+	s.Add(trace.Event{Kind: trace.Receive, Place: "server 1", Peer: "server 2", Text: "a chunk arrives"})
+	s.busy()
+	require.Contains(t, s.explain(t, "server 1 lags behind server 2"), "a chunk arrives")
+}
+
+func TestAWrongAnswerShowsTheStateOfItsServer(t *testing.T) {
+	s := newStory()
+	s.Add(trace.Event{Place: "server 2", State: &trace.State{Role: "follower", Term: 3}})
+	s.Enter(trace.Event{Kind: trace.Receive, Place: "client 1", Peer: "server 2"})
+	require.Contains(t, s.explain(t, "client 1 is told something wrong"), "server 2: follower in term 3")
 }
 
 func TestAViolationAboutALeaseShowsTheLastMessagesOfLeases(t *testing.T) {
@@ -187,16 +232,22 @@ func TestAViolationAboutAServerKeepsTheReplicationOfItsEntry(t *testing.T) {
 	require.Contains(t, queueStory().explain(t, "server 1 has another entry 3"), "Appended{Match:3}")
 }
 
-func TestAnAssertionOfTheLockMachineIsExplainedByTheEntriesThatWereToBeApplied(t *testing.T) {
+func TestAnAssertionOfTheLockMachineIsExplainedByItsEntry(t *testing.T) {
 	s := queueStory()
-	for index, command := range []string{"Release{Name:b}", "Clock", "Open{}"} {
-		s.add(trace.Entry, trace.Detail, 2, 0, fmt.Sprintf("appends entry %d of term 1, at cluster time 0s: %s", 4+index, command))
-	}
-	s.Enter(trace.Event{Kind: trace.Entry, Place: "server 1", Text: "server 1 commits entries 4 to 5", State: &trace.State{Applied: 3, Commit: 5}})
-	s.Fail(trace.Violation{Message: "broken invariant", Stack: []string{"Machine.grant (lockfsm/lock.go:47)"}}, [2]trace.ID{})
+	entry := s.add(trace.Lock, trace.Detail, 1, 0, "applies entry 4: Release{Name:b}")
+	s.Fail(trace.Violation{Message: "broken invariant", Handling: entry}, [2]trace.ID{})
 	text := s.lines(t)
-	require.Regexp(t, `appends entry 4 .*\n.*appends entry 5 .*\n.*commits entries 4 to 5\nlock b, after entry 2: one waiter\n`, text)
+	require.Contains(t, text, "handling: server 1 applies entry 4: Release{Name:b}\n")
+	require.Contains(t, text, "lock b, after entry 2: one waiter\n")
 	require.Contains(t, text, "session 1 leaves the queue of lock a")
-	require.NotContains(t, text, "appends entry 3")
-	require.NotContains(t, text, "appends entry 6")
+	require.NotContains(t, text, "appends")
+}
+
+func TestAnAssertionIsExplainedByWhatItsInputNames(t *testing.T) {
+	s := newStory()
+	s.add(trace.Lock, trace.Detail, 2, 0, "expires session 7")
+	s.busy()
+	call := s.add(trace.Receive, trace.Detail, 1, 0, "takes Close{Session:7}")
+	s.Fail(trace.Violation{Message: "broken invariant", Handling: call}, [2]trace.ID{})
+	require.Regexp(t, `(?s)handling: server 1 takes Close.*expires session 7`, s.lines(t))
 }

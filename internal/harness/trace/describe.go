@@ -28,7 +28,7 @@ func (d *describer) value(v reflect.Value, withType bool) {
 		d.WriteString("nothing")
 		return
 	}
-	if text := d.ownText(v.Interface()); text != "" {
+	if text := d.ownText(v); text != "" {
 		d.WriteString(text)
 		return
 	}
@@ -42,13 +42,17 @@ func (d *describer) value(v reflect.Value, withType bool) {
 	case reflect.Slice, reflect.Array:
 		d.list(v)
 	default:
-		fmt.Fprint(d, v.Interface())
+		fmt.Fprint(d, v)
 	}
 }
 
-func (d *describer) ownText(value any) string {
-	if text := d.name(value); text != "" {
-		return text
+func (d *describer) ownText(part reflect.Value) string {
+	if !part.CanInterface() {
+		return ""
+	}
+	value := part.Interface()
+	if d.name != nil && d.name(value) != "" {
+		return d.name(value)
 	}
 	switch v := value.(type) {
 	case []byte:

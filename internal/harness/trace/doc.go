@@ -8,5 +8,7 @@
 // (topic.go). So whoever writes a new check or event in these words need not do anything else to have it found by
 // filters and explanations.
 //
+// A sentence shows a value by Describe. An oracle that has compared two values shows only their Difference.
+//
 // The search for failures records nothing. A Log only reads the simulation, so a run is the same with one and without.
 package trace

@@ -125,6 +125,8 @@ type Violation struct {
 	Guarantee string // what the oracle demands of every run
 	Message   string // what it has found instead
 	// Stack has the functions that ran when the oracle fired, innermost first: the check, or the product's assertion.
-	Stack  []string
-	Remark string
+	Stack []string
+	// Handling is the input or the entry with which the product was busy when it panicked; zero: it has not.
+	Handling ID
+	Remark   string
 }

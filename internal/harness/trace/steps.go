@@ -22,17 +22,25 @@ func (s *Steps) Add(format string, arguments ...any) {
 	s.AddAt(Major, format, arguments...)
 }
 
-// AddAt adds a step with a level. An explanation shows a Detail only if it is among the very last steps.
+// AddAt adds a step with a level. An explanation shows a Detail only if it is among the very last steps, or names
+// a file or an entry of the violation.
 func (s *Steps) AddAt(level Level, format string, arguments ...any) {
 	if s != nil {
 		s.events = append(s.events, Event{Kind: Drill, Level: level, Place: DrillPlace, Text: fmt.Sprintf(format, arguments...)})
 	}
 }
 
-// AddPanic adds where the product has panicked, given the stack at that time.
-func (s *Steps) AddPanic(stack string) {
+// AddFault adds a step in which a fault destroys something.
+func (s *Steps) AddFault(format string, arguments ...any) {
+	if s.Add(format, arguments...); s != nil {
+		s.events[len(s.events)-1].Kind = Fault
+	}
+}
+
+// AddFailure adds where a check or an assertion has failed, given the stack at that time.
+func (s *Steps) AddFailure(stack string) {
 	functions := Functions(stack)
-	s.Add("the product panics in %s", strings.Join(functions[:min(3, len(functions))], ", called by "))
+	s.Add("the drill fails in %s", strings.Join(functions[:min(4, len(functions))], " < "))
 }
 
 // DrillPlace is the place of the steps of a drill.

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"fmt"
 	"math"
 	"math/rand/v2"
 	"reflect"
@@ -9,10 +8,12 @@ import (
 	"strconv"
 	"strings"
 
+	"lockd/internal/harness/trace"
 	"lockd/raft"
 	"lockd/sim/disk"
 	"lockd/sim/draw"
 	"lockd/sim/internal/consensus"
+	"lockd/sim/internal/rafttrace"
 	"lockd/wal"
 )
 
@@ -71,13 +72,14 @@ func (m *Member) audit() {
 	}
 	a.credit -= m.disk.Used()
 	m.cluster.config.Reached(DiskAudited)
-	copied := m.disk.Clone(rand.New(a.draws))
-	copied.Crash()
+	copied, cause := m.disk.Clone(rand.New(a.draws)), m.env.Log().Current()
+	m.crashCopy(copied)
 	if a.draws.Chance(draw.Million / 2) {
 		m.cluster.judge.CheckCopy(m, &m.openCopy(copied).Stored)
-		return
+	} else {
+		m.auditDamaged(copied)
 	}
-	m.auditDamaged(copied)
+	m.env.Log().Resume(cause)
 }
 
 // auditDamaged flips a bit of a copy, and perhaps another one after the recovery. What a recovery has found, the next
@@ -90,11 +92,12 @@ func (m *Member) auditDamaged(copied *disk.Disk) {
 		}
 		found := m.openCopy(copied).Stored
 		m.cluster.judge.CheckDamagedCopy(m, &found, mayLose)
-		copied.Crash()
+		m.crashCopy(copied)
 		if again := m.openCopy(copied).Stored; !sameLog(&found, &again) {
-			m.cluster.fail(consensus.Recovery, "server %d would recover %s from a damaged disk, and %s at its next start", m.id, describe(&found), describe(&again))
+			m.cluster.fail(consensus.Recovery, "server %d would recover a damaged disk, and find another state at its next start: %s",
+				m.id, trace.Difference(again, found, nil))
 		}
-		copied.Crash()
+		m.crashCopy(copied)
 		mayLose = math.MaxInt // what is left of a damaged log is one record
 	}
 }
@@ -106,7 +109,11 @@ func (m *Member) flipIn(copied *disk.Disk) string {
 	must(err)
 	names = slices.DeleteFunc(names, func(name string) bool { return !isSegment(name) && !isSnapshot(name) || copied.Size(name) == 0 })
 	name := names[d.Below(len(names))]
-	copied.FlipBit(name, int64(d.Below(8*int(copied.Size(name)))))
+	bit := int64(d.Below(8 * int(copied.Size(name))))
+	copied.FlipBit(name, bit)
+	if m.trace != nil {
+		m.trace.Audit("a bit flips at byte %d of %s", bit/8, name)
+	}
 	return name
 }
 
@@ -114,6 +121,9 @@ func (m *Member) openCopy(copied *disk.Disk) *wal.Recovered {
 	_, recovered, err := wal.Open(copied, m.options())
 	if err != nil {
 		m.cluster.fail(consensus.Recovery, "server %d could not read its disk after a power loss: %v", m.id, err)
+	}
+	if m.trace != nil {
+		m.trace.Audit("the log recovers %s", rafttrace.DescribeRecovered(&recovered))
 	}
 	return &recovered
 }
@@ -127,14 +137,6 @@ func sameLog(a, b *raft.Stored) bool {
 		return a.Damage == b.Damage
 	}
 	return a.Damage.End == b.Damage.End && a.Damage.Doubt == b.Damage.Doubt && slices.EqualFunc(a.Damage.Behind, b.Damage.Behind, same)
-}
-
-func describe(s *raft.Stored) string {
-	text := fmt.Sprintf("term %d, vote %d, snapshot %d and %d entries", s.Term, s.Vote, s.Snapshot.Index, len(s.Entries))
-	if d := s.Damage; d != nil {
-		text += fmt.Sprintf(" (end %v, doubt %v, %d runs)", d.End, d.Doubt, len(d.Behind))
-	}
-	return text
 }
 
 // checkReleased checks an intact disk after the log has been told to release entries: it keeps two snapshots, and no

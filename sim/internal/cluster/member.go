@@ -260,6 +260,7 @@ func (m *Member) input(input any) {
 // drain carries out what the inputs led to.
 func (m *Member) drain() {
 	m.inputs, m.batch = 0, 1+m.drainDraws.Below(m.tuning.Batch)
+	m.trace.BeforeDrain()
 	if !m.service.Output(&m.output) {
 		return
 	}

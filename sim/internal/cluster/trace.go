@@ -1,9 +1,11 @@
 package cluster
 
 import (
+	"cmp"
 	"strings"
 
 	"lockd/raft"
+	"lockd/sim/disk"
 	"lockd/sim/internal/rafttrace"
 	"lockd/wal"
 )
@@ -22,4 +24,13 @@ func (m *Member) traceDisk(clause string, index raft.Index) {
 	if m.trace != nil {
 		m.trace.Disk(clause, index)
 	}
+}
+
+// crashCopy cuts the power of an audit's copy of the disk.
+func (m *Member) crashCopy(copied *disk.Disk) {
+	if m.trace == nil {
+		copied.Crash()
+		return
+	}
+	m.trace.Audit("a power loss %s", cmp.Or(rafttrace.DescribePowerLoss(copied, copied.Crash), "undoes nothing"))
 }

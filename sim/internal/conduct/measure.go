@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"lockd/internal/harness/trace"
 	"lockd/raft"
 	"lockd/sim/internal/environment"
 )
@@ -141,8 +142,8 @@ func (c *Monitor) checkDelays(v *view, status *raft.Status) {
 	}
 	for _, reported := range status.Links {
 		if l := &v.measured.links[reported.Member-1]; !l.trips.cover(reported.RoundTrip) || !l.syncs.cover(reported.Sync) {
-			c.fail(Status, "server %d reports the link %+v, and has seen round trips of %v to %v and records of %v to %v",
-				v.ID(), reported, l.trips.least, l.trips.most, l.syncs.least, l.syncs.most)
+			c.fail(Status, "server %d reports a round trip of %v and records of %v for server %d, and has seen %v to %v and %v to %v",
+				v.ID(), reported.RoundTrip, reported.Sync, reported.Member, l.trips.least, l.trips.most, l.syncs.least, l.syncs.most)
 		}
 	}
 }
@@ -154,8 +155,8 @@ func (c *Monitor) checkTimeouts(v *view, status *raft.Status) {
 	for _, l := range status.Links {
 		tooShort := status.ElectionTimeout < min(l.RoundTrip, limit) || status.ElectionTime < min(l.RoundTrip+2*l.Sync, limit)
 		if tooShort && hasVoter(&status.Membership, l.Member) {
-			c.fail(TimeBound, "server %d has an election timeout of %v and gives an election %v, too little for the link %+v",
-				v.ID(), status.ElectionTimeout, status.ElectionTime, l)
+			c.fail(TimeBound, "server %d has an election timeout of %v and gives an election %v, too little for %s",
+				v.ID(), status.ElectionTimeout, status.ElectionTime, trace.Describe(l, nil))
 		}
 	}
 	trip, sync := v.measured.longestTrip, v.measured.longestSync

@@ -95,7 +95,7 @@ func (c *Monitor) checkProgress(v *view, f *follower) {
 		return
 	}
 	if since := max(f.behindSince, c.followerCalmSince(v, f)+c.recovery()); now-since > bound {
-		c.fail(TimeBound, "server %d has acknowledged entry %d of %d to server %d, and has not got on for %v, where %v is enough",
+		c.fail(TimeBound, "server %d has acknowledged entry %d of %d to server %d, and has made no progress for %v, where %v is enough",
 			f.id, f.acknowledged, v.status.Last, v.ID(), now-since, bound)
 	}
 }

@@ -1,43 +1,71 @@
 package conduct
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 
+	"lockd/internal/harness/trace"
 	"lockd/raft"
 )
 
 // checkStatus compares what a member reports of itself with what it has written and was told. Operators, probes and
 // the server's own decisions rely on it.
 func (c *Monitor) checkStatus(v *view) {
-	s, node, d := &v.status, v.Node(), &v.disk
-	busy := v.nodeClock.since(d.busySince)
-	mustStall := !d.idle() && busy.least >= node.ElectionTime()
-	for _, field := range [...]struct {
-		name  string
-		right bool
-	}{
-		{"ID", s.ID == v.ID()},
-		{"role", s.Role == node.Role() && (s.Role == raft.Leader) == (s.Leader == s.ID)},
-		{"term", s.Term == node.Term() && (s.Term == d.term || !d.idle())},
-		{"vote", s.Vote == d.vote || !d.idle()},
-		{"leader", s.Leader == node.Leader()},
-		{"applied index", s.Applied == s.Commit || s.Applied < s.Commit && v.Deadline() <= v.Now()},
-		{"durable index", s.Stable <= s.Last && (!d.idle() || s.Stable == s.Last || v.Deadline() <= v.Now())},
-		{"snapshot", s.Snapshot == node.Latest().Index && s.First <= s.Snapshot+1 && s.First > 0},
-		{"full disk", s.Full == d.full},
-		{"stalled disk", s.Stalled && c.diskIsSlow(v) || !s.Stalled && !mustStall},
-		{"damage", s.Hole == node.Hole() && s.Doubt == node.InDoubt() && (s.Hole.First == 0 || s.Hole.First == s.Last+1 && s.Hole.Last > s.Last)},
-		{"awaited voters", !slices.Contains(s.Awaits, s.ID) && (s.Doubt || len(s.Awaits) == 0)},
-		{"rollback", s.RolledBack == d.rolledBack || s.RolledBack && !d.idle()},
-		{"removal", s.Removed == node.Removed()},
-		{"timeouts", s.ElectionTimeout == node.ElectionTimeout() && s.ElectionTime == node.ElectionTime() &&
-			s.ElectionTimeout >= v.ElectionTimeout() && s.ElectionTime >= s.ElectionTimeout &&
-			s.ElectionTime <= max(v.ElectionTimeout(), c.config.Raft.MaxElectionTimeout)},
-	} {
-		if !field.right {
-			c.fail(Status, "server %d reports its %s wrongly: %+v", v.ID(), field.name, *s)
-		}
+	s, node := &v.status, v.Node()
+	wrong := cmp.Or(
+		trace.Differs("ID", s.ID, v.ID()),
+		trace.Differs("Role", s.Role, node.Role()),
+		trace.Differs("Term", s.Term, node.Term()),
+		trace.Differs("Leader", s.Leader, node.Leader()),
+		trace.Differs("Snapshot", s.Snapshot, node.Latest().Index),
+		trace.Differs("Hole", s.Hole, node.Hole()),
+		trace.Differs("Doubt", s.Doubt, node.InDoubt()),
+		trace.Differs("Removed", s.Removed, node.Removed()),
+		trace.Differs("ElectionTimeout", s.ElectionTimeout, node.ElectionTimeout()),
+		trace.Differs("ElectionTime", s.ElectionTime, node.ElectionTime()),
+		c.wrongDiskStatus(v), c.contradictionInStatus(v))
+	if wrong != "" {
+		c.fail(Status, "in the status of server %d, %s", v.ID(), wrong)
 	}
+}
+
+// wrongDiskStatus returns how a member's status differs from what its disk has done, or "".
+func (c *Monitor) wrongDiskStatus(v *view) string {
+	s, d := &v.status, &v.disk
+	mustStall := !d.idle() && v.nodeClock.since(d.busySince).least >= v.Node().ElectionTime()
+	switch {
+	case d.idle() && (s.Term != d.term || s.Vote != d.vote):
+		return fmt.Sprintf("Term is %d and Vote is %d, and it has written term %d and vote %d", s.Term, s.Vote, d.term, d.vote)
+	case s.Stable > s.Last, d.idle() && s.Stable != s.Last && v.Deadline() > v.Now():
+		return trace.Differs("Stable", s.Stable, s.Last)
+	case s.Stalled && !c.diskIsSlow(v), !s.Stalled && mustStall:
+		return trace.Differs("Stalled", s.Stalled, !s.Stalled)
+	case s.RolledBack != d.rolledBack && (d.rolledBack || d.idle()):
+		return trace.Differs("RolledBack", s.RolledBack, d.rolledBack)
+	}
+	return trace.Differs("Full", s.Full, d.full)
+}
+
+// contradictionInStatus returns which fields of a member's status don't fit together, or "".
+func (c *Monitor) contradictionInStatus(v *view) string {
+	s, longest := &v.status, max(v.ElectionTimeout(), c.config.Raft.MaxElectionTimeout)
+	switch {
+	case (s.Role == raft.Leader) != (s.Leader == s.ID):
+		return fmt.Sprintf("Leader is %d, although Role is %v", s.Leader, s.Role)
+	case s.Applied > s.Commit, s.Applied < s.Commit && v.Deadline() > v.Now():
+		return trace.Differs("Applied", s.Applied, s.Commit)
+	case s.First == 0 || s.First > s.Snapshot+1:
+		return fmt.Sprintf("First is %d, and should be between 1 and %d", s.First, s.Snapshot+1)
+	case s.Hole.First != 0 && (s.Hole.First != s.Last+1 || s.Hole.Last <= s.Last):
+		return fmt.Sprintf("Hole is %s, although the log ends with entry %d", trace.Entries(s.Hole.First, s.Hole.Last), s.Last)
+	case slices.Contains(s.Awaits, s.ID), !s.Doubt && len(s.Awaits) > 0:
+		return fmt.Sprintf("Awaits is %v and Doubt is %t; it should await only others, and only in doubt", s.Awaits, s.Doubt)
+	case s.ElectionTimeout < v.ElectionTimeout() || s.ElectionTime < s.ElectionTimeout || s.ElectionTime > longest:
+		return fmt.Sprintf("ElectionTimeout is %v and ElectionTime is %v, and should be in this order between %v and %v",
+			s.ElectionTimeout, s.ElectionTime, v.ElectionTimeout(), longest)
+	}
+	return ""
 }
 
 // diskIsSlow reports whether a member's disk may have been at work on one record for a heartbeat interval.
@@ -58,7 +86,7 @@ func (c *Monitor) checkFollowerStatus(v *view) {
 			return
 		}
 		if wrong := c.wrongIn(v, &followers[0], one); wrong != "" {
-			c.fail(Status, "server %d reports %s of server %d wrongly: %+v", v.ID(), wrong, one.ID, followers[0])
+			c.fail(Status, "in what server %d reports of server %d, %s", v.ID(), one.ID, wrong)
 		}
 		followers = followers[1:]
 	}
@@ -70,15 +98,17 @@ func (c *Monitor) wrongIn(v *view, reported *raft.FollowerStatus, identity raft.
 	learner := belongs(&raft.Membership{Learners: v.status.Membership.Learners}, identity)
 	switch {
 	case reported.Learner != learner || reported.Slow && !learner:
-		return "the role"
+		return cmp.Or(trace.Differs("Learner", reported.Learner, learner), "Slow is set for a voter")
 	case answered && (reported.Match < f.acknowledged || reported.Match > v.status.Last):
-		return "the progress"
+		return fmt.Sprintf("Match is %d, and should be between %d and %d", reported.Match, f.acknowledged, v.status.Last)
 	case answered && (reported.Full != f.full || f.versions>>reported.Version&1 == 0):
-		return "the disk or the version"
+		return cmp.Or(trace.Differs("Full", reported.Full, f.full), fmt.Sprintf("Version is %d, which it was never told", reported.Version))
 	case answered && reported.Active != (v.step.at-f.heardAt < timeout):
-		return "the activity"
-	case reported.Installing && f.flowing && f.acknowledged+1 >= v.status.First, reported.RolledBack != 0 && !c.view(f.id).Damaged():
-		return "the state"
+		return fmt.Sprintf("Active is %t after a silence of %v, with a timeout of %v", reported.Active, v.step.at-f.heardAt, timeout)
+	case reported.Installing && f.flowing && f.acknowledged+1 >= v.status.First:
+		return "Installing is set, although the follower needs no snapshot"
+	case reported.RolledBack != 0 && !c.view(f.id).Damaged():
+		return "RolledBack is set, although the follower's disk is intact"
 	}
 	return ""
 }

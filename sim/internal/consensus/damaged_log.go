@@ -46,11 +46,12 @@ func (j *Judge) CheckRecovered(m Member, stored *raft.Stored, fresh bool) {
 func (j *Judge) checkIntactDisk(m Member, stored *raft.Stored) {
 	v := j.view(m)
 	if lost := v.durable.missing(stored, v.pending); lost != "" {
-		j.fail(Durability, "server %d has lost durable data: %s", m.ID(), lost)
+		j.fail(Durability, "server %d has lost durable data: %s; the acknowledged log ends at %d, and the one on the disk at %d",
+			m.ID(), lost, v.durable.last(), claimOf(stored).Index)
 	}
 	if !v.durable.explains(stored, v.pending) {
-		j.fail(Durability, "server %d recovers term %d, a vote for %d and a log up to entry %d, and its disk never held that without a gap",
-			m.ID(), stored.Term, stored.Vote, stored.Snapshot.Index+raft.Index(len(stored.Entries)))
+		j.fail(Durability, "server %d recovers term %d, a vote for %d and a log up to entry %d, and its disk never held that without a gap: it had acknowledged %v",
+			m.ID(), stored.Term, stored.Vote, stored.Snapshot.Index+raft.Index(len(stored.Entries)), &v.durable)
 	}
 }
 

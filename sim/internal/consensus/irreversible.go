@@ -3,6 +3,7 @@ package consensus
 import (
 	"slices"
 
+	"lockd/internal/harness/trace"
 	"lockd/raft"
 )
 
@@ -88,7 +89,8 @@ func (j *Judge) CheckSnapshot(m Member, s *raft.Snapshot) {
 			m.ID(), s.Index, s.Term, s.Time, entry.term, entry.time)
 	}
 	if !sameNodes(s.Membership, membership) {
-		j.fail(Matching, "server %d writes a snapshot at entry %d with the membership %v, and %v was committed", m.ID(), s.Index, s.Membership, membership)
+		j.fail(Matching, "server %d writes a snapshot at entry %d with another membership than was committed: %s",
+			m.ID(), s.Index, trace.Difference(s.Membership, membership, nil))
 	}
 }
 
@@ -100,6 +102,7 @@ func sameNodes(a, b raft.Membership) bool {
 // checkMembershipInForce checks that a member acts by the last membership in its log.
 func (j *Judge) checkMembershipInForce(m Member, status *raft.Status) {
 	if should := MembershipAt(m.Node(), status.Last); !sameNodes(status.Membership, should) && status.Hole.First == 0 {
-		j.fail(Matching, "server %d acts by the membership %v, and the last one in its log is %v", m.ID(), status.Membership, should)
+		j.fail(Matching, "server %d acts by the membership of entry %d, which is not the last one in its log: %s",
+			m.ID(), status.Since, trace.Difference(status.Membership, should, nil))
 	}
 }

@@ -31,11 +31,12 @@ func (j *Judge) CheckSent(m Member, envelope raft.Envelope) {
 		j.noteTermQuery(m, s)
 	case *raft.Vote:
 		if disk.term != s.Term || disk.vote != m.ID() {
-			j.fail(Durability, "server %d asks for votes in term %d, and its own is not on its disk", m.ID(), s.Term)
+			j.fail(Durability, "server %d asks for votes in term %d, and its own is not on its disk; that has %v", m.ID(), s.Term, disk)
 		}
 	case *raft.VoteReply:
 		if s.Granted && (disk.term != s.Term || disk.vote != envelope.To) {
-			j.fail(Durability, "server %d tells server %d of its vote in term %d, which is not on its disk", m.ID(), envelope.To, s.Term)
+			j.fail(Durability, "server %d tells server %d of its vote in term %d, which is not on its disk; that has %v",
+				m.ID(), envelope.To, s.Term, disk)
 		}
 		if s.Granted {
 			j.checkVote(m, envelope.To, s.Term)
@@ -49,7 +50,8 @@ func (j *Judge) CheckSent(m Member, envelope raft.Envelope) {
 	case *raft.Appended:
 		j.env.CountChecked(probe.Acknowledgments)
 		if disk.term < s.Term || s.Match > disk.last() {
-			j.fail(Durability, "server %d acknowledges entry %d in term %d, which is not on its disk", m.ID(), s.Match, s.Term)
+			j.fail(Durability, "server %d acknowledges entry %d in term %d, which is not on its disk; that has %v",
+				m.ID(), s.Match, s.Term, disk)
 			return
 		}
 		if had := &j.view(m).acknowledgedToLeader; had.Before(raft.Position{Index: s.Match, Term: s.Term}) {
@@ -186,7 +188,7 @@ func (j *Judge) missingQuorum(membership *raft.Membership, e *raft.Entry) string
 			}
 		}
 		if len(voters) > 0 && 2*kept <= len(voters) {
-			return fmt.Sprintf("on the disks of %d servers of %d", kept, len(voters))
+			return fmt.Sprintf("on the disks of %d servers of %d, which are the voters %v", kept, len(voters), IDs(voters))
 		}
 	}
 	return ""

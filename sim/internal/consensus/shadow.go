@@ -27,6 +27,10 @@ func (s *shadow) end() raft.Position {
 	return raft.Position{Index: s.last(), Term: s.terms[len(s.terms)-1]}
 }
 
+func (s *shadow) String() string {
+	return fmt.Sprintf("term %d, vote %d and a log up to entry %d of term %d", s.term, s.vote, s.last(), s.end().Term)
+}
+
 func (s *shadow) clone() shadow {
 	c := *s
 	c.terms = slices.Clone(s.terms)

@@ -3,6 +3,7 @@ package drill
 import (
 	"slices"
 
+	"lockd/internal/harness/trace"
 	"lockd/raft"
 	"lockd/wal"
 )
@@ -64,8 +65,14 @@ func (d *drill) enter(joins bool, stored *raft.Stored) bool {
 // checkUnformed checks that a directory of no cluster holds its identity with its promise, and nothing else.
 func (d *drill) checkUnformed(found *wal.Recovered, promised bool) {
 	kept := slices.Equal(found.Identity.Promised.Members, d.sortedFounders().Members)
-	if promised && !kept || found.Damaged != nil || found.Identity.Incarnation != d.options.Incarnation {
-		violated("Open returns %+v and the damage %v; a promise was made: %t", found.Identity, found.Damaged, promised)
+	switch {
+	case promised && !kept:
+		violated("Promise has acknowledged the initial members, and Open returns others: %s",
+			trace.Difference(found.Identity.Promised, d.sortedFounders(), nil))
+	case found.Damaged != nil:
+		violated("Open reports damage in a directory of no cluster: %v", found.Damaged)
+	case found.Identity.Incarnation != d.options.Incarnation:
+		violated("Open returns the incarnation %d, and should return %d", found.Identity.Incarnation, d.options.Incarnation)
 	}
 	if names := d.names(); !slices.Equal(names, []string{identityFile}) {
 		violated("a directory of no cluster holds %v", names)

@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -109,8 +110,8 @@ func (d *drill) drawSnapshot(at raft.Position) *raft.Snapshot {
 func (d *drill) append(r *raft.Record) {
 	d.attempted = promises{max(d.promised.lease, r.Lease), r.RolledBack}
 	identity := d.disk.Number(identityFile)
-	if steps := d.watch.series.Steps; steps != nil {
-		steps.Add("the next record is %s", rafttrace.Describe(r))
+	if d.watch.series.Steps != nil {
+		d.details = fmt.Sprintf("record %d, with %s", d.sequence+1, rafttrace.DescribeRecord(r))
 	}
 	if !d.insist("Append", func() error { return d.log.Append(*r) }) {
 		return
@@ -137,7 +138,7 @@ func (d *drill) sync() bool {
 // checkFull checks that the log calls itself full when it must, and never while the disk has always had free space.
 func (d *drill) checkFull(must bool) {
 	if d.log != nil && d.log.Full() != must && (must || !d.watch.everFull) {
-		violated("Full returns %t", !must)
+		violated("Full returns %t, and should return %t", !must, must)
 	}
 }
 
@@ -184,8 +185,8 @@ func (d *drill) reserve() {
 
 func (d *drill) saveSnapshot(index raft.Index) {
 	snapshot := d.drawSnapshot(d.latest().at(index))
-	if steps := d.watch.series.Steps; steps != nil {
-		steps.Add("the next snapshot is at entry %d", index)
+	if d.watch.series.Steps != nil {
+		d.details = fmt.Sprintf("at entry %d", index)
 	}
 	if !d.insist("SaveSnapshot", func() error { return d.log.SaveSnapshot(*snapshot) }) {
 		return
@@ -214,8 +215,8 @@ func (d *drill) checkClaimKept(before []int) {
 // release checks that exactly those segments go which the index and the older snapshot cover.
 func (d *drill) release(index raft.Index) {
 	files := d.readLayout()
-	if steps := d.watch.series.Steps; steps != nil {
-		steps.Add("the next release is up to entry %d; the disk has the snapshots %v", index, d.snapshotIndexes())
+	if d.watch.series.Steps != nil {
+		d.details = fmt.Sprintf("up to entry %d; the disk has the snapshots %v", index, d.snapshotIndexes())
 	}
 	if d.try("Release", func() error { return d.log.Release(index) }) != done {
 		return

@@ -33,6 +33,7 @@ func (d *drill) damage() {
 	d.stop()
 	d.disk.LosePower(disk.PowerFaults{}) // all that is left reaches the platter, so no later power loss undoes the damage
 	scarred, files := d.scarred(), d.readLayout()
+	d.noteLostRecords(files)
 	files.checkFormat()
 	l := &loss{files: files, records: make([]bool, len(files.records)), snapshot: d.newest, offset: -1}
 	switch kind := d.Below(16); {
@@ -60,6 +61,14 @@ func (d *drill) damage() {
 	}
 	if d.adopt(&found.Stored); d.oneIn(4) {
 		d.restart()
+	}
+}
+
+// noteLostRecords is given the files after a Sync and a stop. If records are missing already, a later check would seem
+// to be about the damage that the drill is going to do.
+func (d *drill) noteLostRecords(files *layout) {
+	if last := files.last(); last.sequence < d.sequence {
+		d.lostRecords = fmt.Sprintf("Sync has acknowledged record %d, and after the stop the disk ends with %v; then ", d.sequence, last)
 	}
 }
 

@@ -7,6 +7,7 @@
 package drill
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -64,7 +65,12 @@ type drill struct {
 	sequence     uint64            // of the last record that was appended
 	doubted      bool              // the process began with a doubt
 	calls        []string          // for the report
+	details      string            // for the step of the next note
+	lostRecords  string            // begins the report, if a stop has lost records that were acknowledged
 }
+
+// listedCalls is how many of the last calls a failure lists.
+const listedCalls = 6
 
 // violation ends a drill.
 type violation struct{ error }
@@ -88,8 +94,9 @@ func (s *Series) newDrill(on *disk.Disk, options wal.Options) *drill {
 func (d *drill) note(call string) {
 	d.calls = append(d.calls, call)
 	if steps := d.watch.series.Steps; steps != nil {
-		steps.Add("%s", call)
+		steps.Add("%s", strings.TrimSuffix(call+": "+d.details, ": "))
 	}
+	d.details = ""
 }
 
 // files returns the file system for a new log.
@@ -108,15 +115,16 @@ func (d *drill) run(begin func()) (work int64, err error) {
 		switch cause := recover().(type) {
 		case nil:
 		case violation:
-			err = fmt.Errorf("%w (after %s)", cause.error, strings.Join(d.calls[max(0, len(d.calls)-16):], ", "))
+			err = fmt.Errorf("%s%w (after %s)", d.lostRecords, cause.error, strings.Join(d.calls[max(0, len(d.calls)-listedCalls):], ", "))
 		case string: // an assertion of package wal
-			d.watch.series.Steps.AddPanic(string(debug.Stack()))
 			err = errors.New(cause)
 		default:
 			panic(cause)
 		}
 		if err != nil {
-			d.watch.series.FailedAt = evidence.Locate(string(debug.Stack()))
+			stack := string(debug.Stack())
+			d.watch.series.FailedAt = evidence.Locate(stack)
+			d.watch.series.Steps.AddFailure(stack)
 		}
 		work = d.watch.work
 	}()
@@ -140,7 +148,7 @@ func (d *drill) run(begin func()) (work int64, err error) {
 
 // takeOver begins with what a member has left. The member's own audits judge that first recovery.
 func (d *drill) takeOver() {
-	d.disk.Crash()
+	d.losePower()
 	found, _ := d.open()
 	d.options.Cluster = found.Identity.Cluster
 	d.adopt(&found.Stored)
@@ -166,7 +174,8 @@ func (d *drill) call(name string, do func() error) outcome {
 	case w.failure != nil && (!errors.Is(err, w.failure) || full && name != "Open"):
 		violated("%s returns %v after this error: %v", name, err, w.failure)
 	case w.failure != nil:
-		d.note(w.failure.Error())
+		d.details = w.failure.Error()
+		d.note("a disk error")
 		return failed
 	case w.full && full:
 		d.note("disk full")
@@ -249,8 +258,16 @@ func (d *drill) stop() {
 func (d *drill) exit() {
 	d.watch.checkAllClosed()
 	if d.oneIn(2) {
-		d.note("power loss")
+		d.losePower()
+	}
+}
+
+func (d *drill) losePower() {
+	d.note("power loss")
+	if steps := d.watch.series.Steps; steps == nil {
 		d.disk.Crash()
+	} else if losses := rafttrace.DescribePowerLoss(d.disk, d.disk.Crash); losses != "" {
+		steps.AddFault("  the power loss %s", losses)
 	}
 }
 
@@ -269,7 +286,7 @@ func (d *drill) open() (found wal.Recovered, atOnce bool) {
 		}) == done {
 			d.watch.unfinished = d.leftovers()
 			if steps := d.watch.series.Steps; steps != nil {
-				steps.Add("  the log recovers %s, and reports the damage: %v", rafttrace.Describe(found.Stored), found.Damaged)
+				steps.Add("  the log recovers %s", rafttrace.DescribeRecovered(&found))
 			}
 			d.checkNoLeftovers("Open")
 			return found, attempt == 0
@@ -315,8 +332,11 @@ func (d *drill) checkForeignKept(name string) {
 }
 
 func (d *drill) checkIdentity(found *wal.Recovered) {
-	if is := found.Identity; is.Member != d.options.Member || is.Incarnation != d.options.Incarnation || is.Cluster != d.options.Cluster {
-		violated("Open returns the identity %+v, and not that of %+v", is, d.options)
+	is, should := &found.Identity, &d.options
+	wrong := cmp.Or(trace.Differs("Member", is.Member, should.Member),
+		trace.Differs("Incarnation", is.Incarnation, should.Incarnation), trace.Differs("Cluster", is.Cluster, should.Cluster))
+	if wrong != "" {
+		violated("Open returns the identity wrongly: %s", wrong)
 	}
 }
 

@@ -72,8 +72,8 @@ func TestARecoveryAfterDamageIsJudged(t *testing.T) {
 	d := filled()
 	require.NoError(t, violationOf(func() { d.checkLoss(d.withGap()) }))
 	for want, spoil := range map[string]func(*loss, *raft.Stored){
-		"must be a doubt: false":  func(_ *loss, s *raft.Stored) { s.Damage.Doubt = true },
-		"must be a doubt: true":   func(l *loss, _ *raft.Stored) { l.mustDoubt = true },
+		"has spared them":         func(_ *loss, s *raft.Stored) { s.Damage.Doubt = true },
+		"Open has no doubt":       func(l *loss, _ *raft.Stored) { l.mustDoubt = true },
 		"last record can be read": func(_ *loss, s *raft.Stored) { s.Vote = 3 },
 		"its end can be read":     func(_ *loss, s *raft.Stored) { s.Damage.End.Index++ },
 		"forgets the members": func(l *loss, s *raft.Stored) {
@@ -139,16 +139,16 @@ func TestEachCheckFires(t *testing.T) {
 		"stay open":                  func(d *drill) { _, _ = d.watch.Open(identityFile); d.stop() },
 		"where there is none":        func(d *drill) { d.flip(identityFile, 0, 1); d.restart() },
 		"returns the identity":       func(d *drill) { d.options.Incarnation++; d.restart() },
-		"the durable state":          func(d *drill) { d.appendEntry(); d.states = d.states[1:]; d.states[0].vote = 3; d.restart() },
+		"Vote is 0, and should be 3": func(d *drill) { d.appendEntry(); d.states = d.states[1:]; d.states[0].vote = 3; d.restart() },
 		"the disk has the snap":      func(d *drill) { d.stop(); found, _ := d.open(); d.remove(snapshotName(2)); d.adopt(&found.Stored) },
 		"of no cluster holds":        func(d *drill) { d.checkUnformed(&wal.Recovered{Identity: d.log.Identity()}, false) },
-		"a promise was made":         func(d *drill) { d.checkUnformed(&wal.Recovered{Identity: d.log.Identity()}, true) },
-		"a wrong header":             func(d *drill) { l := d.readLayout(); l.last().sized = false; l.checkFormat() },
-		"follows the record":         func(d *drill) { l := d.readLayout(); l.last().sequence++; l.checkFormat() },
+		"Promise has acknowledged":   func(d *drill) { d.checkUnformed(&wal.Recovered{Identity: d.log.Identity()}, true) },
+		"gives another length":       func(d *drill) { l := d.readLayout(); l.last().sized = false; l.checkFormat() },
+		"lacks the records from":     func(d *drill) { l := d.readLayout(); l.last().sequence++; l.checkFormat() },
 		"begins no epoch":            func(d *drill) { d.readLayout().checkNewEpoch(40) },
 		"its records end with":       func(d *drill) { d.readLayout().checkNewEpoch(41) },
 		"a file that is not its own": func(d *drill) { d.checkForeignKept("notes") },
-		"has the mark":               func(d *drill) { d.checkMarked(d.readLayout()) },
+		"no mark follows it":         func(d *drill) { d.checkMarked(d.readLayout()) },
 		"Full returns false":         func(d *drill) { d.checkFull(true) },
 		"only 0 are reserved":        func(d *drill) { f, _ := d.watch.Create("some.new"); _, _ = f.WriteAt([]byte{1}, 0) },
 		"0 are written and durable": func(d *drill) {
@@ -187,6 +187,18 @@ func TestEachCheckFires(t *testing.T) {
 		d := filled()
 		assert.ErrorContains(t, violationOf(func() { misbehave(d) }), want, want)
 	}
+}
+
+func TestARecordThatSyncHasNotMadeDurableIsNamed(t *testing.T) {
+	d := filled()
+	d.noteLostRecords(d.readLayout())
+	require.Empty(t, d.lostRecords)
+	_, err := d.run(func() {
+		d.sequence++
+		d.noteLostRecords(d.readLayout())
+		violated("a check fails")
+	})
+	require.Regexp(t, `^Sync has acknowledged record \d+, .* ends with record \d+ .*at byte \d+ of \w+.segment; then a check fails`, err)
 }
 
 // longEntry returns an entry that continues the log, and needs a new segment.

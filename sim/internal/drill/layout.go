@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"lockd/internal/harness/trace"
 	"lockd/raft"
 	"lockd/sim/disk"
 )
@@ -34,11 +35,16 @@ func long(data []byte, offset int) uint64 { return binary.LittleEndian.Uint64(da
 // place is a sector of a segment.
 type place struct{ segment, sector int }
 
+func (p place) String() string {
+	return fmt.Sprintf("byte %d of %s", p.sector*disk.SectorSize, segmentName(p.segment))
+}
+
 // written is a record or a mark on the disk.
 type written struct {
 	place
 	parts, epoch     int
 	sequence, synced uint64
+	isMark           bool
 	sized            bool // it gives the true length of its segment
 	baseKind         byte
 	base             raft.Index
@@ -46,6 +52,16 @@ type written struct {
 }
 
 func (w *written) end() place { return place{w.segment, w.sector + w.parts} }
+
+func (w written) String() string {
+	switch {
+	case w.isMark:
+		return fmt.Sprintf("the mark at %v", w.place)
+	case w.last != 0:
+		return fmt.Sprintf("record %d (%s) at %v", w.sequence, trace.Entries(w.first, w.last), w.place)
+	}
+	return fmt.Sprintf("record %d at %v", w.sequence, w.place)
+}
 
 // layout is where the records of a log stand, from its last rewrite on.
 type layout struct {
@@ -62,7 +78,8 @@ func (d *drill) readLayout() *layout {
 		l.readSegment(number, d.read(segmentName(number)))
 	}
 	if len(l.records) == 0 {
-		violated("there is no record on the disk")
+		violated("the log has acknowledged the records up to %d, and none is on the disk, which has the files %s",
+			max(d.sequence, 1), strings.Join(d.names(), ", "))
 	}
 	return l
 }
@@ -77,7 +94,7 @@ func (l *layout) readSegment(number int, content []byte) {
 			place: place{number, sector}, parts: word(rest, partsOffset), epoch: word(rest, epochOffset),
 			sequence: long(rest, sequenceOffset), synced: long(rest, syncedOffset), sized: word(rest, extentOffset)*disk.SectorSize == len(content),
 		}
-		if word(rest, kindOffset) == kindMark {
+		if w.isMark = word(rest, kindOffset) == kindMark; w.isMark {
 			mark := w
 			l.mark = &mark
 			return
@@ -171,17 +188,36 @@ func (l *layout) checkFormat() {
 		all = append(slices.Clip(all), *l.mark)
 	}
 	for i, w := range all {
-		if !w.sized || w.synced >= w.sequence || w.epoch == 0 {
-			violated("a sector has a wrong header: %+v", w)
+		w.checkHeader()
+		if i > 0 {
+			w.checkFollows(all[i-1])
 		}
-		if i == 0 {
-			continue
-		}
-		before := all[i-1]
-		grouped := w.synced == before.synced && w.segment == before.segment && w.epoch == before.epoch
-		if w.sequence != before.sequence+1 || w.epoch < before.epoch || w.synced != before.sequence && !grouped {
-			violated("the sector %+v follows the record %+v", w, before)
-		}
+	}
+}
+
+func (w written) checkHeader() {
+	switch {
+	case !w.sized:
+		violated("%v gives another length than its file has", w)
+	case w.synced >= w.sequence:
+		violated("%v calls record %d durable, which was not written before it", w, w.synced)
+	case w.epoch == 0:
+		violated("%v has no epoch", w)
+	}
+}
+
+func (w written) checkFollows(before written) {
+	grouped := w.synced == before.synced && w.segment == before.segment && w.epoch == before.epoch
+	switch {
+	case w.sequence > before.sequence+1:
+		violated("the disk lacks the records from %d to %d: after %v comes %v, which calls all up to record %d durable",
+			before.sequence+1, w.sequence-1, before, w, w.synced)
+	case w.sequence != before.sequence+1:
+		violated("%v has the number %d, and follows %v", w, w.sequence, before)
+	case w.epoch < before.epoch:
+		violated("%v is of epoch %d, and follows %v, of epoch %d", w, w.epoch, before, before.epoch)
+	case w.synced != before.sequence && !grouped:
+		violated("%v calls the records up to %d durable, and %v should have been fsynced before it", w, w.synced, before)
 	}
 }
 
@@ -191,7 +227,7 @@ func (l *layout) checkNewEpoch(last raft.Index) {
 		violated("the log was opened up to entry %d, and its records end with entry %d", last, index)
 	}
 	if n := len(l.records); n > 1 && l.records[n-1].epoch <= l.records[n-2].epoch || l.last().baseKind == 0 {
-		violated("the log was opened, and its last record begins no epoch: %+v", *l.last())
+		violated("the log was opened, and ends with %v, which begins no epoch", l.last())
 	}
 }
 
@@ -207,8 +243,12 @@ func (l *layout) end(from int) (index raft.Index, given bool) {
 
 // checkMarked checks that a mark after the last record calls it durable.
 func (d *drill) checkMarked(l *layout) {
-	if !d.watch.markRefused && (l.mark == nil || l.mark.place != l.last().end() || l.mark.synced != l.last().sequence) {
-		violated("the last record %+v has the mark %+v", *l.last(), l.mark)
+	switch last := l.last(); {
+	case d.watch.markRefused:
+	case l.mark == nil || l.mark.place != last.end():
+		violated("the log ends with %v, and no mark follows it", last)
+	case l.mark.synced != last.sequence:
+		violated("the log ends with %v, and its mark calls the records up to %d durable", last, l.mark.synced)
 	}
 }
 

@@ -16,7 +16,7 @@ func (d *drill) checkLoss(l *loss, stored *raft.Stored) {
 	nothingLost := !l.mustDoubt && !slices.Contains(l.records, true)
 	if nothingLost && (!l.snapshotLost || d.fallback && d.latest().base.Index <= l.snapshot) {
 		if want := d.latest().on(&stored.Snapshot); !want.equal(found) {
-			violated("Open returns %v, though nothing is lost of %v", found, want)
+			violated("Open returns another state, though nothing is lost: %s", found.difference(want))
 		}
 		return
 	}
@@ -57,11 +57,15 @@ func checkBound(l *loss, highest raft.Index, found state) {
 func checkDoubt(l *loss, had, found state) {
 	must := l.mustDoubt || had.inDoubt()
 	may := must || l.snapshotLost && len(had.entries) == 0 && !l.givesEnd(0)
-	if found.inDoubt() && !may || !found.inDoubt() && must {
-		violated("Open returns %v for a damaged log that had %v; there must be a doubt: %t", found, had, must)
+	if found.inDoubt() && !may {
+		violated("Open doubts the term and the vote, though the damage has spared them: it returns %v", found)
+	}
+	if !found.inDoubt() && must {
+		violated("Open has no doubt, though the last term and vote may be lost: it returns %v", found)
 	}
 	if !l.records[len(l.records)-1] && (found.term != had.term || found.vote != had.vote) {
-		violated("Open returns %v, though the last record can be read of a log that had %v", found, had)
+		violated("Open returns term %d and vote %d, though the last record can be read, with term %d and vote %d",
+			found.term, found.vote, had.term, had.vote)
 	}
 }
 
@@ -80,7 +84,8 @@ func checkClaim(l *loss, had, found state) {
 	}
 	// The claim after a doubt names an index only because a position must have one.
 	if had.damage != nil && (claim.Term < had.damage.End.Term || claim.Term == had.damage.End.Term && !l.afterDoubt() && claim.Index < had.damage.End.Index) {
-		violated("Open returns %v, and forgets the claim of %v", found, had)
+		violated("Open says that the log ended with %s, and forgets the claim of an earlier damage, %s",
+			describePosition(claim), describePosition(had.damage.End))
 	}
 	afterGaps := len(l.records)
 	for afterGaps > 0 && !l.records[afterGaps-1] {
@@ -88,7 +93,8 @@ func checkClaim(l *loss, had, found state) {
 	}
 	exact := l.files.firstSegment == 0 && l.givesEnd(afterGaps)
 	if claim.Before(want) || claim.Term > had.term || exact && claim != want {
-		violated("Open returns %v for a damaged log that had %v; its end can be read: %t", found, had, exact)
+		violated("Open says that a damaged log ended with %s, and it ended with %s; its end can be read: %t",
+			describePosition(claim), describePosition(want), exact)
 	}
 }
 
@@ -112,7 +118,7 @@ func checkEntriesKept(l *loss, had, found state) {
 			return len(run) > 0 && e.Index-run[0].Index < raft.Index(len(run)) && sameEntry(run[e.Index-run[0].Index], e)
 		})
 		if run < 0 {
-			violated("Open gives up entry %d, whose record is intact: it returns %v for a log that had %v", e.Index, found, had)
+			violated("Open gives up entry %d, though %v is intact: it returns %v", e.Index, l.files.records[source], found)
 		}
 		if previousRun >= 0 && (run == previousRun) == slices.Contains(l.records[previousSource:source], true) {
 			violated("Open returns %v, and entry %d is in the same run as the one before it: %t", found, e.Index, run == previousRun)

@@ -2,11 +2,14 @@ package drill
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
+	"lockd/internal/harness/trace"
 	"lockd/raft"
+	"lockd/sim/internal/rafttrace"
 )
 
 // state is what some records add up to.
@@ -120,15 +123,36 @@ func sameEntry(a, b raft.Entry) bool {
 	return a.Index == b.Index && a.Term == b.Term && a.Kind == b.Kind && a.Time == b.Time && bytes.Equal(a.Data, b.Data)
 }
 
+// summary is a state as failures show it.
+type summary struct {
+	Term          raft.Term
+	Vote          raft.ID
+	Snapshot, End position
+	Damage        *raft.Damage
+}
+
+func (s state) summary() summary {
+	return summary{s.term, s.vote, describePosition(s.base), describePosition(s.end()), s.damage}
+}
+
+// difference says how a state differs from the expected one. Single entries are compared only if all else is right.
+func (s state) difference(expected state) string {
+	return cmp.Or(trace.Difference(s.summary(), expected.summary(), rafttrace.Name), trace.Difference(s.entries, expected.entries, nil))
+}
+
 func (s state) String() string {
-	text := fmt.Sprintf("term %d, vote %d and a log from %v to %v", s.term, s.vote, s.base, s.end())
+	text := fmt.Sprintf("term %d, vote %d, snapshot %d and a log up to %s", s.term, s.vote, s.base.Index, describePosition(s.end()))
 	if s.damage != nil {
-		text += fmt.Sprintf(" with the claim %v, doubt %t", s.damage.End, s.damage.Doubt)
-		for _, run := range s.damage.Behind {
-			text += fmt.Sprintf(", a run from %d to %d", run[0].Index, run[len(run)-1].Index)
-		}
+		text += ", with " + rafttrace.Describe(s.damage)
 	}
 	return text
+}
+
+// position is a raft.Position in words. Package trace would put a plain string into quotes.
+type position string
+
+func describePosition(p raft.Position) position {
+	return position(fmt.Sprintf("entry %d of term %d", p.Index, p.Term))
 }
 
 // checkRecovered checks a recovery without new damage: it has all records up to the last Sync, and any number of the
@@ -138,7 +162,8 @@ func (s *shadow) checkRecovered(stored *raft.Stored) {
 	s.checkPromises(stored)
 	found := stateOf(stored)
 	if !slices.ContainsFunc(s.states, func(one state) bool { return one.on(&stored.Snapshot).equal(found) }) {
-		violated("Open returns %v; the durable state and those after it are %q", found, s.states)
+		violated("Open returns neither the state that Sync has acknowledged nor a later one: %s",
+			found.difference(s.states[0].on(&stored.Snapshot)))
 	}
 }
 
@@ -148,13 +173,17 @@ func (s *shadow) checkSnapshot(found *raft.Snapshot, atLeast raft.Index) {
 	saved, known := s.snapshots[found.Index]
 	same := found.Term == saved.Term && found.Time == saved.Time && bytes.Equal(found.Data, saved.Data) &&
 		slices.Equal(found.Membership.Members, saved.Membership.Members)
-	if found.Index < atLeast || known && found.Index > 0 && !same {
-		violated("Open returns snapshot %d, which is older than %d or not as it was saved", found.Index, atLeast)
+	if found.Index < atLeast {
+		violated("Open returns snapshot %d, and snapshot %d was acknowledged", found.Index, atLeast)
+	}
+	if known && found.Index > 0 && !same {
+		violated("Open returns snapshot %d, and not as it was saved: %s", found.Index, trace.Difference(*found, saved, nil))
 	}
 }
 
 func (s *shadow) checkPromises(stored *raft.Stored) {
 	if found := (promises{stored.Lease, stored.RolledBack}); found != s.promised && found != s.attempted {
-		violated("Open returns %+v, and the log has acknowledged %+v", found, s.promised)
+		violated("Open returns other promises than the log has acknowledged in the file identity: %s", cmp.Or(
+			trace.Differs("Lease", found.lease, s.promised.lease), trace.Differs("RolledBack", found.rolledBack, s.promised.rolledBack)))
 	}
 }

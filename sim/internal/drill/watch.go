@@ -286,6 +286,6 @@ func (f *file) checkWrite(data []byte, offset int64) {
 	}
 	f.unused = false
 	if want := max(f.watch.segmentSize, int64(word(data, partsOffset)+1)*disk.SectorSize); size < want || f.synced != size {
-		violated("%s takes a record with %d bytes, of which %d are durable zeros, and should have %d", f.name, size, f.synced, want)
+		violated("%s takes its first record while it has %d bytes, of which %d are durable zeros; it should have %d, all fsynced", f.name, size, f.synced, want)
 	}
 }

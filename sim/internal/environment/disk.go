@@ -58,8 +58,7 @@ func (d *Disk) NeverFilled() bool { return d.fullFault == 0 }
 // recovery at which that is to happen, or 0.
 func (d *Disk) CutPower() (again int) {
 	may := disk.PowerFaults{Lost: d.lostWrite.Occurs(), Torn: d.tornWrite.Occurs(), Undone: d.lostName.Occurs()}
-	damage := d.LosePower(may)
-	d.traceDamage(damage)
+	damage := d.losePower(may)
 	for _, kind := range [...]struct {
 		site   *Site
 		done   bool

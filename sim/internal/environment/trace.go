@@ -7,6 +7,7 @@ import (
 	"lockd/internal/harness/trace"
 	"lockd/schedule"
 	"lockd/sim/disk"
+	"lockd/sim/internal/rafttrace"
 )
 
 // Log returns the record of the run, or nil if there is none.
@@ -119,10 +120,16 @@ func (e *Environment) endPartitionSpans() {
 	}
 }
 
-func (d *Disk) traceDamage(damage disk.PowerDamage) {
-	if log, place := d.env.config.Log, d.env.TracePlace(d.place); log != nil && damage != (disk.PowerDamage{}) {
-		log.Add(trace.Event{Kind: trace.Fault, Level: trace.Major, Place: place, Text: fmt.Sprintf(
-			"the power loss of %s undoes what was not fsynced: %d sectors, in %d torn writes, and %d changes of file names",
-			place, damage.Sectors, damage.Torn, damage.Names)})
+// losePower is LosePower, and records what is lost.
+func (d *Disk) losePower(may disk.PowerFaults) (damage disk.PowerDamage) {
+	log := d.env.config.Log
+	if log == nil {
+		return d.LosePower(may)
 	}
+	if losses := rafttrace.DescribePowerLoss(d.Disk, func() { damage = d.LosePower(may) }); losses != "" {
+		place := d.env.TracePlace(d.place)
+		text := fmt.Sprintf("the power loss of %s %s", place, losses)
+		log.Add(trace.Event{Kind: trace.Fault, Level: trace.Major, Place: place, Text: text})
+	}
+	return damage
 }

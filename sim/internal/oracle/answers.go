@@ -1,8 +1,10 @@
 package oracle
 
 import (
+	"fmt"
 	"slices"
 
+	"lockd/internal/harness/trace"
 	"lockd/internal/product/operation"
 	"lockd/lockfsm"
 	"lockd/raft"
@@ -24,13 +26,14 @@ func (j *Judge) checkAnswer(m *process, c *call, answer server.Answer) {
 		return
 	}
 	if result, _ := answer.(lockfsm.Result); c.MustRefuse != nil && c.MustRefuse != result.Status {
-		j.fail(Reply, "server %d answers %T%+v with %+v, and must refuse it with %v", m.id, c.Request, c.Request, answer, c.MustRefuse)
+		j.fail(Reply, "server %d answers %s with %s, and must refuse it with %s",
+			m.id, j.describe(c.Request), j.describe(answer), j.describe(c.MustRefuse))
 	}
 	if c.stopping && c.traits.Path != operation.Local {
-		j.fail(Reply, "server %d is stopping, and takes a call: %T", m.id, c.Request)
+		j.fail(Reply, "server %d is stopping, and takes a call: %s", m.id, j.describe(c.Request))
 	}
 	if wrong := j.wrongIn(m, c, answer); wrong != "" {
-		j.fail(Reply, "server %d answers %T%+v with %+v: %s", m.id, c.Request, c.Request, answer, wrong)
+		j.fail(Reply, "server %d answers %s with %s: %s", m.id, j.brief(c.Request), j.brief(answer), wrong)
 	}
 	j.checkAnswerTime(m, c, answer)
 }
@@ -86,12 +89,30 @@ func (j *Judge) wrongResult(m *process, c *call, result lockfsm.Result) string {
 	case result.Status == lockfsm.SharedToken:
 		return "released clients don't know that status"
 	case result.Revision != 0:
-		return unless(j.wasDecided(m, result), "no entry has that result")
+		return j.wrongDecision(m, result)
 	case result.Status == lockfsm.Unsupported:
 		return unless(m.server.Machine().Version() < lockfsm.Newest && j.mayLackVersion(m, c, versionFor(c)), "the version in force may support it")
 	}
 	mayBeInvalid := c.MustRefuse != nil || c.Erratic && result.Status == lockfsm.WrongName || c.Mistaken && result.Status >= lockfsm.InvalidName
 	return unless(mayBeInvalid, "the request is valid")
+}
+
+// wrongDecision says how a result differs from that of the entry that it names, unless the model has given it.
+func (j *Judge) wrongDecision(m *process, result lockfsm.Result) string {
+	if j.wasDecided(m, result) {
+		return ""
+	}
+	if result.Revision > j.model.Revision {
+		return fmt.Sprintf("entry %d is not committed", result.Revision)
+	}
+	applied := &j.stateAt(raft.Index(result.Revision)).applied
+	should := applied.Result
+	for _, s := range applied.Settled {
+		if s.Place == result.Place {
+			should = s.Result
+		}
+	}
+	return fmt.Sprintf("entry %d has another result: %s", result.Revision, j.difference(result, should))
 }
 
 // wasDecided reports whether the model has given a result at its own entry, or at one that the member has just applied.
@@ -115,8 +136,11 @@ func (j *Judge) isCurrent(name string, result lockfsm.Result) bool {
 }
 
 func (j *Judge) wrongRenewal(renew lockfsm.Renew, result lockfsm.Result) string {
-	if result.Revision <= uint64(j.base) || result.Revision > j.model.Revision || result.Session != renew.Sessions[0] {
-		return "it names another session or no entry"
+	if result.Revision <= uint64(j.base) || result.Revision > j.model.Revision {
+		return fmt.Sprintf("it names entry %d, which is no committed renewal", result.Revision)
+	}
+	if result.Session != renew.Sessions[0] {
+		return trace.Differs("Session", result.Session, renew.Sessions[0])
 	}
 	applied := &j.stateAt(raft.Index(result.Revision)).applied
 	decided := func(status lockfsm.Status) bool {
@@ -125,16 +149,18 @@ func (j *Judge) wrongRenewal(renew lockfsm.Renew, result lockfsm.Result) string 
 	// The entry may not say that the client understands revocations, if it was proposed before the Upgrade was applied.
 	understands := len(renew.NextRevocation) > 0
 	switch {
-	case !decided(result.Status) && (result.Status != lockfsm.NotRenewed || !decided(lockfsm.UnknownSession)), result.Last != applied.Result.Last:
-		return "that entry says otherwise"
+	case !decided(result.Status) && (result.Status != lockfsm.NotRenewed || !decided(lockfsm.UnknownSession)):
+		return fmt.Sprintf("entry %d has decided the renewals %s", result.Revision, j.describe(applied.Renewals))
+	case result.Last != applied.Result.Last:
+		return trace.Differs("Last", result.Last, applied.Result.Last)
 	case result.HeldKnown != (result.Status == lockfsm.OK || result.Notices != nil):
 		return "a session that lives is told which locks it holds, and only revocations keep it from being renewed"
 	case result.Notices != nil && understands == (result.Status == lockfsm.UnknownSession):
 		return "a session with revocations is refused if its client does not understand them, and only then"
 	case result.Revision == j.model.Revision && !slices.Equal(result.Notices.All(), j.model.Notices(result.Session).All()):
-		return "the session has other revocations"
+		return "the session has other revocations: " + j.difference(result.Notices.All(), j.model.Notices(result.Session).All())
 	case result.HeldKnown && result.Revision == j.model.Revision && len(j.model.Holders) < manyLocks:
-		return unless(result.HeldTokens == j.heldTokens(result.Session), "the session holds other tokens")
+		return trace.Differs("HeldTokens", result.HeldTokens, j.heldTokens(result.Session))
 	}
 	return ""
 }

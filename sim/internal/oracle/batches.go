@@ -1,11 +1,13 @@
 package oracle
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"lockd/internal/harness/trace"
 	"lockd/internal/product/lockset"
 	"lockd/lockfsm"
 	"lockd/server"
@@ -20,9 +22,9 @@ func (j *Judge) wrongBatch(m *process, c *call, answer server.BatchAnswered) str
 	batch := c.Request.(server.HoldBatch)
 	switch {
 	case j.model.Version < batchVersion:
-		return "a member may not know the call"
+		return fmt.Sprintf("the call needs version %d, and version %d is in force", batchVersion, j.model.Version)
 	case len(answer.Items) != len(batch.Items):
-		return "each item needs one answer"
+		return trace.Differs("the number of answers", len(answer.Items), len(batch.Items))
 	case j.returnsEarly(m, c, answer):
 		return "it should have waited for a lock"
 	}
@@ -31,7 +33,7 @@ func (j *Judge) wrongBatch(m *process, c *call, answer server.BatchAnswered) str
 			return fmt.Sprintf("item %d: each further Hold of a ticket is refused as such, and no other", i)
 		}
 		if wrong := j.wrongItem(m, c, item, answer.Items[i]); wrong != "" {
-			return fmt.Sprintf("item %d: %s", i, wrong)
+			return fmt.Sprintf("item %d, %s, gets %s: %s", i, j.describe(item), j.describe(answer.Items[i]), wrong)
 		}
 	}
 	return ""
@@ -62,9 +64,10 @@ func (j *Judge) wrongItem(m *process, c *call, item server.BatchItem, answer ser
 		reused := c.Erratic && (answer.Code == "TICKET_REUSED" || answer.Code == "DUPLICATE_TICKET")
 		return unless(reused || slices.Contains(faults, answer.Code), "that is not its fault")
 	case len(faults) > 0:
-		return "it is invalid"
+		return fmt.Sprintf("it should be refused with one of %v", faults)
 	case answer.State == server.HoldWaiting && item.Ticket != 0:
-		return unless(answer.Ticket == item.Ticket && j.pacesWell(m, c, item, answer.Next), "the ticket or the time of the next call is wrong")
+		return cmp.Or(trace.Differs("Ticket", answer.Ticket, item.Ticket),
+			unless(j.pacesWell(m, c, item, answer.Next), "the time of the next call is wrong"))
 	}
 	if len(item.Names) > 0 {
 		item.Name = item.Names[0]

@@ -90,7 +90,8 @@ func (j *Judge) checkSoleHolder(t *Turn) {
 func (j *Judge) CheckExpired(id lockfsm.SessionID) {
 	for t := range j.turns {
 		if c := t.client; c.session != nil && c.session.ID() == id && j.turnRelies(t) {
-			j.fail(Belief, "client %d believes that it holds lock %s, token %d, but its session has expired", c.number, t.Name, t.Token)
+			j.fail(Belief, "client %d believes that it holds lock %s, token %d, for %v more, but its session %d has expired",
+				c.number, t.Name, t.Token, c.session.Until()-c.Now(), id)
 		}
 	}
 }

@@ -53,7 +53,7 @@ func Fires(do func()) (fired Name) {
 func newJudge() *Judge {
 	j := New(Config{
 		Environment: environment.New(environment.Config{Members: 1, Conditions: &environment.Conditions{}}),
-		Only:        Guarantees, Observer: nobody{}, Hits: &probe.Hits{}, Describe: func(v any) string { return fmt.Sprint(v) },
+		Only:        Guarantees, Observer: nobody{}, Hits: &probe.Hits{},
 	})
 	j.settings.Server.Raft.Drift = 250_000
 	return j

@@ -38,8 +38,8 @@ func (j *Judge) checkCallsWait(m *process) {
 		}
 	}
 	if late != nil {
-		j.fail(TimeBound, "server %d has not answered %T%+v for %v, and has no reason to wait for another %v",
-			m.id, late.Request, late.Request, m.Now()-late.at.own, m.Deadline()-m.Now())
+		j.fail(TimeBound, "server %d has not answered call %d, %s, for %v, and has no reason to wait for another %v",
+			m.id, late.id, j.describe(late.Request), m.Now()-late.at.own, m.Deadline()-m.Now())
 	}
 	if slow != nil {
 		j.checkCallTime(m, slow)
@@ -180,7 +180,7 @@ func (j *Judge) checkCallTime(m *process, c *call) {
 	}
 	leader := j.members[m.leader-1]
 	if max(j.Monitor.ServesSince(leader), j.Monitor.InStepSince(m, leader)) < c.at.world {
-		j.fail(TimeBound, "server %d has taken %v for %T%+v while nothing was wrong, and may take %v", m.id, took, c.Request, c.Request, bound)
+		j.fail(TimeBound, "server %d has taken %v for %s while nothing was wrong, and may take %v", m.id, took, j.describe(c.Request), bound)
 	}
 }
 

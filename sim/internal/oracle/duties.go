@@ -101,7 +101,7 @@ func (j *Judge) checkTransferAnswer(m *process, c *call, answer server.Answer) {
 		return
 	}
 	if c.harmful != "" {
-		j.fail(TimeBound, "server %d has paused its writes for %+v, although %s", m.id, c.Request, c.harmful)
+		j.fail(TimeBound, "server %d has paused its writes for %s, although %s", m.id, j.describe(c.Request), c.harmful)
 	}
 	if refused {
 		m.handover.restsUntil = m.Now() + 3*min(m.Now()-c.at.own, m.ElectionTimeout())

@@ -2,11 +2,12 @@ package oracle
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 
 	"lockd/internal/harness/lockmodel"
+	"lockd/internal/harness/trace"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
@@ -34,8 +35,15 @@ func (j *Judge) CheckEnvelopeEncoding(sent raft.Envelope, version lockfsm.Versio
 	decoded, err := wire.DecodeEnvelope(encoded, version)
 	sent.Incarnation = 0 // the connection tells it
 	if err != nil || !hasNewerFields(sent.Message, version) && !lockmodel.Same(sent, decoded) {
-		j.fail(Encoding, "%T%+v is decoded in version %d as %+v: %v", sent.Message, sent.Message, version, decoded.Message, err)
+		j.fail(Encoding, "%s is encoded in version %d, and %s", j.describe(sent.Message), version, j.wrongDecoding(decoded, sent, err))
 	}
+}
+
+func (j *Judge) wrongDecoding(decoded, original any, err error) string {
+	if err != nil {
+		return "can't be decoded: " + err.Error()
+	}
+	return "after decoding " + j.difference(decoded, original)
 }
 
 // hasNewerFields reports whether an old version may lack a field of a message.
@@ -56,7 +64,7 @@ func (j *Judge) checkCommandEncoding(m *process, request server.Request) {
 	if version := m.server.Machine().Version(); version.Supports(command) && lockfsm.Validate(command) == lockfsm.OK {
 		decoded, err := lockfsm.Decode(version.Encode(nil, command))
 		if err != nil || !lockmodel.Same(command, decoded) {
-			j.fail(Encoding, "%T%+v is decoded in version %d as %+v: %v", command, command, version, decoded, err)
+			j.fail(Encoding, "%s is encoded in version %d, and %s", j.describe(command), version, j.wrongDecoding(decoded, command, err))
 		}
 	}
 }
@@ -72,19 +80,9 @@ func (j *Judge) CheckStateEncoding(snapshot []byte) {
 	if err != nil {
 		j.fail(Encoding, "a snapshot of %d bytes can't be restored: %v", len(snapshot), err)
 	} else if again := restored.Snapshot().Encode(); !bytes.Equal(again, snapshot) {
-		j.fail(Encoding, "a snapshot is restored to another state, and encoded again: %s", describeDifference(again, snapshot))
+		j.fail(Encoding, "the snapshot at entry %d is restored to another state: %s",
+			restored.Revision(), cmp.Or(j.wrongState(restored), "encoded again, "+j.difference(again, snapshot)))
 	}
-}
-
-// describeDifference shows where two encodings begin to differ.
-func describeDifference(actual, expected []byte) string {
-	const shown = 16
-	at := 0
-	for at < min(len(actual), len(expected)) && actual[at] == expected[at] {
-		at++
-	}
-	return fmt.Sprintf("it has %d bytes, and should have %d; after %q, at byte %d, it has %q, and should have %q", len(actual), len(expected),
-		expected[max(0, at-shown):at], at, actual[at:min(at+shown, len(actual))], expected[at:min(at+shown, len(expected))])
 }
 
 // CheckDecoder gives a decoder damaged copies of valid bytes. It must refuse those that are cut short or go on after
@@ -158,7 +156,7 @@ func (j *Judge) checkMembershipDecoder(valid []byte) {
 		{Learners: []raft.Member{voter}},
 	} {
 		if _, err := raft.DecodeMembership(raft.AppendMembership(nil, impossible)); err == nil {
-			j.fail(Encoding, "the membership %+v is accepted", impossible)
+			j.fail(Encoding, "the decoder accepts the impossible %s", trace.Describe(impossible, nil))
 		}
 	}
 }

@@ -2,8 +2,10 @@ package oracle
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
+	"lockd/internal/harness/trace"
 	"lockd/server"
 	"lockd/sim/draw"
 )
@@ -16,12 +18,12 @@ func (j *Judge) wrongHolding(m *process, c *call, answer server.ItemAnswer) stri
 	hold, _ := c.Request.(server.Hold)
 	unhold, _ := c.Request.(server.Unhold)
 	if asked := cmp.Or(hold.Ticket, unhold.Ticket); answer.Ticket == 0 || asked != 0 && answer.Ticket != asked {
-		return "that is another ticket"
+		return fmt.Sprintf("the answer is for ticket %d, and the call for ticket %d", answer.Ticket, asked)
 	}
 	hold.TTL = j.askedTTL(hold)
 	namesOwner := hold.Ticket == 0 || hold.Owner != ""
 	if s := j.model.Sessions[answer.Ticket]; s != nil && hold.Name != "" && !c.Erratic && (s.TTL != hold.TTL || namesOwner && s.Owner != hold.Owner) {
-		return "the ticket has another TTL or owner than was asked for"
+		return cmp.Or(trace.Differs("the ticket's TTL", s.TTL, hold.TTL), trace.Differs("the ticket's owner", s.Owner, hold.Owner))
 	}
 	switch answer.State {
 	case server.HoldHeld:
@@ -29,10 +31,8 @@ func (j *Judge) wrongHolding(m *process, c *call, answer server.ItemAnswer) stri
 	case server.HoldWaiting:
 		return j.wrongWait(m, c, hold, answer)
 	case server.HoldNotRenewed:
-		if answer.Token != hold.Token || answer.Next <= 0 || answer.Next > time.Second {
-			return "the client can't go on with that"
-		}
-		return unless(j.mayPostpone(m, c), "a leader could have decided")
+		return cmp.Or(trace.Differs("Token", answer.Token, hold.Token), outside("Next", answer.Next, time.Nanosecond, time.Second),
+			unless(j.mayPostpone(m, c), "a leader could have decided"))
 	}
 	return unless(c.Erratic || answer.Next <= longestPause(hold.TTL), "the next call would come too late")
 }
@@ -46,11 +46,11 @@ func (j *Judge) wrongLease(c *call, hold server.Hold, answer server.ItemAnswer) 
 	case c.Erratic:
 		return unless(g.session == answer.Ticket && g.Name == hold.Name, "that grant was not made")
 	case answer.Lease > safe || answer.Lease < safe*3/4:
-		return "the lease is too long or too short for the TTL"
+		return fmt.Sprintf("with a TTL of %v, %s", hold.TTL, outside("Lease", answer.Lease, safe*3/4, safe))
 	case g.maximum != 0:
 		return unless(answer.Next <= min(hold.TTL/2, g.maximum+time.Second), "the next call would come too late")
 	}
-	return unless(answer.Next >= shortestPoll(hold.TTL) && answer.Next <= hold.TTL/2, "the next call would come too soon or too late")
+	return outside("Next", answer.Next, shortestPoll(hold.TTL), hold.TTL/2)
 }
 
 // wrongWait demands that a ticket in a queue waits at the server, unless that has a reason to send it away.
@@ -61,7 +61,7 @@ func (j *Judge) wrongWait(m *process, c *call, hold server.Hold, answer server.I
 	case answer.Next == 0:
 		return unless(hold.Ticket == 0 || m.Now() >= c.at.own+shortestPoll(hold.TTL), "it should have waited for the lock")
 	case answer.Next > longestPause(hold.TTL):
-		return "the next call would come too late"
+		return outside("Next", answer.Next, 0, longestPause(hold.TTL))
 	}
 	return unless(j.mayPostpone(m, c), "it has room to wait for the lock")
 }

@@ -21,7 +21,7 @@ type Config struct {
 	Only        Name // the oracles that may fail the run; empty: all
 	Observer    LogObserver
 	Hits        *probe.Hits
-	Describe    func(any) string // an answer, for people
+	NameOf      func(any) string // names constants, as trace.Describe takes it; may be nil
 	// HasFasterLeader reports whether the distances and disks of the run make another member a much faster leader.
 	HasFasterLeader func(leader Member) bool
 }
@@ -113,8 +113,6 @@ func (j *Judge) fail(oracle Name, format string, arguments ...any) {
 
 func (j *Judge) hit(p probe.Probe) { j.config.Hits[p]++ }
 
-func (j *Judge) describe(value any) string { return j.config.Describe(value) }
-
 // leader returns the member that leads the highest term, or nil.
 func (j *Judge) leader() (leader *process) {
 	for _, m := range j.members {
@@ -123,14 +121,6 @@ func (j *Judge) leader() (leader *process) {
 		}
 	}
 	return leader
-}
-
-// unless returns a complaint if a condition does not hold.
-func unless(holds bool, complaint string) string {
-	if holds {
-		return ""
-	}
-	return complaint
 }
 
 // is reports whether a value has the type T.

@@ -57,18 +57,18 @@ func (j *Judge) CheckLockHistory(member Member, query server.History, committed 
 	j.env.CountChecked(probe.LockHistories)
 	m := j.process(member)
 	if wrong := j.wrongHistory(m, query, committed, answer); wrong != "" {
-		j.fail(LockHistory, "server %d answers %+v with %s: %s", m.id, query, j.describe(answer), wrong)
+		j.fail(LockHistory, "server %d answers %s with %s: %s", m.id, j.describe(query), j.brief(answer), wrong)
 	}
 }
 
 func (j *Judge) wrongHistory(m *process, query server.History, committed uint64, answer server.HistoryListed) string {
 	switch horizon := answer.Horizon.Revision; {
 	case answer.Revision > max(j.model.Revision, uint64(j.base+1)) || horizon > answer.Revision: // the first snapshot is at base+1
-		return "it names an entry that it can't know"
+		return fmt.Sprintf("it can't know entry %d", max(answer.Revision, horizon))
 	case !query.Local && answer.Revision < committed:
-		return "a later entry was committed before the query"
+		return staleAnswer(answer.Revision, committed)
 	case horizon > uint64(m.restoredAt) && j.settings.Server.EventBytes == 0 && len(answer.Grants) < server.MaxHistory:
-		return "the member had no reason to forget anything"
+		return fmt.Sprintf("the member had no reason to forget the grants up to entry %d", horizon)
 	}
 	j.hit(probe.HistoryCompared)
 	return j.wrongGrants(j.pastGrants[query.Name], answer, uint64(m.restoredAt))
@@ -86,8 +86,11 @@ func (j *Judge) wrongGrants(past []pastGrant, answer server.HistoryListed, resto
 		if len(listed) > 0 && !listed[0].WaitKnown && g.grantedBy <= restoredAt { // snapshots need not have waits
 			should.Waited, should.WaitKnown = 0, false
 		}
-		if len(listed) == 0 || !lockmodel.Same(listed[0], should) {
-			return fmt.Sprintf("grant %d should be %s", len(answer.Grants)-len(listed)+1, j.describe(should))
+		if len(listed) == 0 {
+			return fmt.Sprintf("it claims to be complete after entry %d, and lacks %s", answer.Horizon.Revision, j.describe(should))
+		}
+		if !lockmodel.Same(listed[0], should) {
+			return fmt.Sprintf("in the grant of token %d, %s", should.Token, j.difference(listed[0], should))
 		}
 		listed = listed[1:]
 	}

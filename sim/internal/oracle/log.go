@@ -16,9 +16,10 @@ import (
 // committed is what the judge knows of the log.
 type committed struct {
 	model   *lockmodel.Model
-	replica *lockfsm.Machine // the machine under test
-	base    raft.Index       // of the entry before the first one in any log
-	states  []*machineState  // after each committed entry, from base on
+	replica *lockfsm.Machine  // the machine under test
+	first   *lockfsm.Snapshot // with which the log begins
+	base    raft.Index        // of the entry before the first one in any log
+	states  []*machineState   // after each committed entry, from base on
 
 	// Of the entry that is being applied.
 	applied       lockfsm.Applied // by the replica
@@ -42,6 +43,7 @@ type committed struct {
 type machineState struct {
 	digest   uint64
 	term     raft.Term       // of the entry
+	command  []byte          // of the entry; nil: it has none
 	version  lockfsm.Version // in force
 	time     time.Duration
 	counts   lockfsm.Counts
@@ -94,7 +96,7 @@ func (j *Judge) BeginLog(index raft.Index, epoch lockfsm.Epoch, machine *lockfsm
 	j.committed = committed{
 		model: lockmodel.New(epoch, machine.Version(), machine.Settings(), modelEvents{j}), replica: machine, base: index - 1,
 		proposals: map[proposalID]proposalTime{}, sessions: map[lockfsm.SessionID]sessionLog{}, grants: map[GrantID]grant{},
-		revoked: map[GrantID]*revocation{}, pastGrants: map[string][]pastGrant{},
+		revoked: map[GrantID]*revocation{}, pastGrants: map[string][]pastGrant{}, first: machine.Snapshot(),
 	}
 	j.states = []*machineState{{}, j.state(lockfsm.Applied{})}
 }
@@ -136,7 +138,9 @@ func (j *Judge) apply(e *raft.Entry, proposed proposalTime) *machineState {
 	}
 	j.proposed, j.holdersBefore = proposed, append(j.holdersBefore[:0], j.model.Holders...)
 	if e.Kind == raft.KindCommand {
-		return j.state(j.applyCommand(e))
+		state := j.state(j.applyCommand(e))
+		state.command = e.Data
+		return state
 	}
 	expected := j.model.Apply(uint64(e.Index), e.Time, nil)
 	j.replica.Advance(uint64(e.Index), e.Time, &j.applied)

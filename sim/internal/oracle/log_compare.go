@@ -3,7 +3,6 @@ package oracle
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
@@ -36,10 +35,11 @@ func (j *Judge) compare(expected lockfsm.Applied, command lockfsm.Command) {
 		}
 	}
 	if result.Last != j.model.Last {
-		j.fail(Tokens, "entry %d: the highest token is %d, and should be %d", j.model.Revision, result.Last, j.model.Last)
+		j.fail(Tokens, "the highest token is %d, and should be %d; %s",
+			result.Last, j.model.Last, j.wrongEffect(command, expected))
 	}
 	if !slices.EqualFunc(j.applied.Settled, expected.Settled, same) {
-		j.fail(ExactlyOnce, "entry %d settles %d waiters, in another way or order than the %d it should", j.model.Revision, len(j.applied.Settled), len(expected.Settled))
+		j.fail(ExactlyOnce, "%s", j.wrongEffect(command, expected))
 	}
 	if !slices.Equal(j.applied.Ended, expected.Ended) {
 		j.fail(ExactlyOnce, "entry %d ends sessions %v, and should end %v", j.model.Revision, j.applied.Ended, expected.Ended)
@@ -48,23 +48,35 @@ func (j *Judge) compare(expected lockfsm.Applied, command lockfsm.Command) {
 		j.compareRenewals(renew, expected.Renewals)
 	}
 	if result.Status != want.Status || result.Session != want.Session || result.Token != want.Token || result.Place != want.Place {
-		j.fail(ExactlyOnce, "entry %d, %T, is answered with status %d, session %d, token %d, place %d, and should be with %d, %d, %d, %d", j.model.Revision, command,
-			result.Status, result.Session, result.Token, result.Place, want.Status, want.Session, want.Token, want.Place)
+		j.fail(ExactlyOnce, "%s", j.wrongEffect(command, expected))
 	}
 	if acquires && result.Current != want.Current {
 		j.fail(Reply, "entry %d tells session %d that token %d holds lock %s, and should name token %d",
 			j.model.Revision, acquire.Session, result.Current, acquire.Name, want.Current)
 	}
 	if result != want || !slices.Equal(j.applied.Settled, expected.Settled) {
-		j.fail(Status, "entry %d, %T, gives %+v and %+v, and should give %+v and %+v",
-			j.model.Revision, command, result, j.applied.Settled, want, expected.Settled)
+		j.fail(Status, "%s", j.wrongEffect(command, expected))
 	}
 	if !lockmodel.SameEvents(j.applied.Events, expected.Events) {
-		j.fail(Status, "entry %d, %T, has the events %+v, and should have %+v", j.model.Revision, command, j.applied.Events, expected.Events)
+		j.fail(Status, "%s, has wrong events: %s", j.nameEntry(command), j.difference(j.applied.Events, expected.Events))
 	}
 	if counts := j.replica.Counts(); counts != j.model.Counts() {
-		j.fail(Status, "after entry %d the machine counts %+v, and should count %+v", j.model.Revision, counts, j.model.Counts())
+		j.fail(Status, "after entry %d the machine counts wrongly: %s", j.model.Revision, j.difference(counts, j.model.Counts()))
 	}
+}
+
+// nameEntry names the entry that is being applied.
+func (j *Judge) nameEntry(command lockfsm.Command) string {
+	if command == nil {
+		return fmt.Sprintf("entry %d, without a command", j.model.Revision)
+	}
+	return fmt.Sprintf("entry %d, %s", j.model.Revision, j.describe(command))
+}
+
+// wrongEffect says how the machine's result of an entry, and the waiters that it has settled, differ from the model's.
+func (j *Judge) wrongEffect(command lockfsm.Command, expected lockfsm.Applied) string {
+	effect := func(a lockfsm.Applied) lockfsm.Applied { return lockfsm.Applied{Result: a.Result, Settled: a.Settled} }
+	return fmt.Sprintf("for %s, %s", j.nameEntry(command), j.difference(effect(j.applied), effect(expected)))
 }
 
 // wrongSettlement reports what is wrong with the grant of a waiter.
@@ -105,7 +117,7 @@ func (j *Judge) compareRenewals(c lockfsm.Renew, expected []lockfsm.Renewal) {
 	}
 	for i, id := range c.Sessions {
 		if told := j.applied.Renewals[i]; told != expected[i] {
-			j.fail(ExactlyOnce, "entry %d tells session %d that its renewal has status %d, and should tell it %d", j.model.Revision, id, told.Status, expected[i].Status)
+			j.fail(ExactlyOnce, "in the renewal of session %d by entry %d, %s", id, j.model.Revision, j.difference(told, expected[i]))
 		}
 	}
 }
@@ -124,14 +136,9 @@ func (j *Judge) checkState(id raft.ID, machine *lockfsm.Machine) {
 		j.fail(InForce, "at server %d version %d is in force after entry %d, and should be version %d", id, machine.Version(), revision, should.version)
 	}
 	if machine.Digest() != should.digest || machine.Counts() != should.counts || machine.Bytes() != should.bytes || machine.Time() != should.time {
-		j.fail(StateMachine, "the state of server %d after entry %d has %s, and should have %s", id, revision,
-			describeState(machine.Digest(), machine.Counts(), machine.Bytes(), machine.Time()),
-			describeState(should.digest, should.counts, should.bytes, should.time))
+		j.fail(StateMachine, "the state of server %d after entry %d differs from that of a machine that has applied every entry: %s",
+			id, revision, j.wrongState(machine))
 	}
-}
-
-func describeState(digest uint64, counts lockfsm.Counts, bytes int64, at time.Duration) string {
-	return fmt.Sprintf("the digest %016x, %+v, %d bytes and the cluster time %v", digest, counts, bytes, at)
 }
 
 // CheckInvariants lets a member's lock machine check its own invariants.

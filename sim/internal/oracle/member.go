@@ -294,7 +294,7 @@ func (j *Judge) Answers(member Member, reply server.Reply) {
 		m.weight -= c.weight()
 		delete(m.calls, reply.Call)
 	} else if j.settings.Scrutiny && !slices.Contains(m.hungUp, reply.Call) {
-		j.fail(Reply, "server %d answers call %d twice, or after its caller has hung up: %+v", m.id, reply.Call, reply.Answer)
+		j.fail(Reply, "server %d answers call %d twice, or after its caller has hung up: %s", m.id, reply.Call, j.describe(reply.Answer))
 	}
 }
 

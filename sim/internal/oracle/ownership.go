@@ -84,10 +84,15 @@ func (j *Judge) checkQuota(command lockfsm.Command) {
 	j.noteAcquire(command)
 	before, has, quota := j.erraticHas, j.model.Usage(ErraticIdentity), j.settings.Quota
 	j.erraticHas = has
-	beyond := func(before, now, limit int) bool { return limit != 0 && now > max(before, limit) }
-	if j.model.RulesRequired && (beyond(before.Sessions, has.Sessions, quota.Sessions) || beyond(before.Waiters, has.Waiters, quota.Waiters) ||
-		has.Locks+has.Waiters > before.Locks+before.Waiters && len(j.applied.Settled) == 0 && beyond(before.Locks, has.Locks, quota.Locks)) {
-		j.fail(Bounded, "after entry %d, %s has %+v, and its quota is %+v", j.model.Revision, ErraticIdentity, has, quota)
+	check := func(what string, before, now, limit int) {
+		if j.model.RulesRequired && limit != 0 && now > max(before, limit) {
+			j.fail(Bounded, "after entry %d, %s has %d %s, and its quota is %d", j.model.Revision, ErraticIdentity, now, what, limit)
+		}
+	}
+	check("sessions", before.Sessions, has.Sessions, quota.Sessions)
+	check("waiters", before.Waiters, has.Waiters, quota.Waiters)
+	if has.Locks+has.Waiters > before.Locks+before.Waiters && len(j.applied.Settled) == 0 {
+		check("locks", before.Locks, has.Locks, quota.Locks)
 	}
 }
 
@@ -108,7 +113,7 @@ func (j *Judge) CheckIntrusion(request server.Request, answer server.Answer) {
 		futile = a.Over
 	}
 	if !futile {
-		j.fail(Ownership, "the intruder calls %T%+v, and is answered %+v", request, request, answer)
+		j.fail(Ownership, "the intruder calls %s, and is answered %s", j.describe(request), j.describe(answer))
 	}
 }
 

@@ -1,10 +1,11 @@
 package oracle
 
 import (
+	"cmp"
 	"fmt"
-	"slices"
 
 	"lockd/internal/harness/lockmodel"
+	"lockd/internal/harness/trace"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
@@ -27,7 +28,7 @@ func pageSize(asked, returned int) int {
 func (j *Judge) wrongQueryAnswer(m *process, c *call, answer server.Answer) string {
 	revision := revisionOf(m, answer)
 	if revision < uint64(c.ownCommit) || revision < uint64(c.committed) && !c.traits.ByLease {
-		return "a later entry was committed before the query"
+		return staleAnswer(revision, uint64(max(c.ownCommit, c.committed)))
 	}
 	if backup, is := answer.(server.BackedUp); is {
 		return j.wrongBackup(m, backup)
@@ -37,9 +38,13 @@ func (j *Judge) wrongQueryAnswer(m *process, c *call, answer server.Answer) stri
 	}
 	j.hit(probe.QueryCompared)
 	if should := j.answerTo(c.Request, answer); !lockmodel.Same(answer, should) {
-		return fmt.Sprintf("it should be %+v", should)
+		return "it differs from the model: " + j.difference(answer, should)
 	}
 	return ""
+}
+
+func staleAnswer(revision, committed uint64) string {
+	return fmt.Sprintf("it is as of entry %d, and entry %d was committed before the query", revision, committed)
 }
 
 func revisionOf(m *process, answer server.Answer) uint64 {
@@ -118,18 +123,34 @@ func (j *Judge) wrongInspection(m *process, seen server.Inspected) string {
 	status, machine := m.Status(), m.server.Machine()
 	switch {
 	case seen.Node.ID != m.id || seen.Supports != m.Supports():
-		return "that is another member"
+		return cmp.Or(trace.Differs("ID", seen.Node.ID, m.id), trace.Differs("Supports", seen.Supports, m.Supports()))
 	case machine.Revision() == m.revision && (seen.Time != machine.Time() || seen.Counts != machine.Counts() || seen.Version != machine.Version()):
-		return "its machine says otherwise"
-	case m.inputs > 1 || seen.Node.Role != raft.Leader || status.Role != raft.Leader:
+		return cmp.Or(trace.Differs("Time", seen.Time, machine.Time()), trace.Differs("Version", seen.Version, machine.Version()),
+			j.difference(seen.Counts, machine.Counts()))
+	case m.inputs > 1 || seen.Node.Role != raft.Leader || status.Role != raft.Leader || seen.Node.Last != status.Last:
 		return ""
 	}
-	same := func(p server.Progress, f raft.FollowerStatus) bool {
-		lags := p.Lag == uint64(status.Last-f.Match) || f.Match == 0 && p.Lag <= uint64(status.Last)
-		// The drain may have told the node the time, and a follower's last answer may have become too old by that.
-		return lags && p.Member == f.ID && p.Match == f.Match && (p.Active || !f.Active) && p.Learner == f.Learner &&
-			p.Slow == f.Slow && p.Supports == lockfsm.Version(f.Version) && p.Full == f.Full
+	return j.wrongProgress(seen.Members, m.server.Node().Followers(), status.Last)
+}
+
+// wrongProgress compares what a leader reports of its followers with what its node knows, whose log ends at last.
+func (j *Judge) wrongProgress(reported []server.Progress, followers []raft.FollowerStatus, last raft.Index) string {
+	if len(reported) != len(followers) {
+		return trace.Differs("the number of followers", len(reported), len(followers))
 	}
-	followers := m.server.Node().Followers()
-	return unless(seen.Node.Last != status.Last || slices.EqualFunc(seen.Members, followers, same), fmt.Sprintf("its followers are %+v", followers))
+	for i, f := range followers {
+		should := server.Progress{
+			Member: f.ID, Match: f.Match, Lag: uint64(last - f.Match), Learner: f.Learner, Slow: f.Slow,
+			Supports: lockfsm.Version(f.Version), Full: f.Full,
+			// The drain may have told the node the time, and a follower's last answer may have become too old by that.
+			Active: f.Active || reported[i].Active,
+		}
+		if f.Match == 0 {
+			should.Lag = min(should.Lag, reported[i].Lag)
+		}
+		if reported[i] != should {
+			return fmt.Sprintf("for server %d, %s", f.ID, j.difference(reported[i], should))
+		}
+	}
+	return ""
 }

@@ -17,11 +17,12 @@ import (
 
 func (j *Judge) checkRefusal(m *process, c *call, r server.Refusal) {
 	if r.Reason != server.Unknown && m.mayCommit(c.asked) {
-		j.fail(Reply, "server %d refuses a Hold as not executed, and its Acquire may still be committed as entry %d: %+v", m.id, c.asked.Index, r)
+		j.fail(Reply, "server %d refuses a Hold as not executed, and its Acquire may still be committed as entry %d: %s", m.id, c.asked.Index, j.describe(r))
 	}
 	calm := j.calmSince(m, c)
 	if calm && !j.hasReason(m, c, r) || len(strings.Fields(r.Detail)) < 2 {
-		j.fail(Reason, "server %d refuses %T%+v without a reason: %+v", m.id, c.Request, c.Request, r)
+		j.fail(Reason, "server %d refuses %s without a reason: %s; it has %d calls in flight, and may have %d",
+			m.id, j.describe(c.Request), j.describe(r), m.inFlight(), j.settings.Server.MaxCalls)
 	}
 	if calm && c.id > m.sameLeaderAfter && r.Leader != m.leader && r.Reason != server.Invalid {
 		j.fail(Reply, "server %d refuses a call and names server %d as the leader, and knows that server %d leads", m.id, r.Leader, m.leader)

@@ -1,9 +1,11 @@
 package oracle
 
 import (
+	"cmp"
 	"time"
 
 	"lockd/client/session"
+	"lockd/internal/harness/trace"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
@@ -98,7 +100,7 @@ func (j *Judge) Revoked(t *Turn, lost session.Lost) {
 // checkToldRevocation checks what a holder is told about a revocation of the lock that it has asked for.
 func (j *Judge) checkToldRevocation(c *Client, name string, told *lockfsm.Revocation) {
 	if r := j.revoked[j.idOf(told.Token, told.Place)]; r == nil || r.Revocation != *told || told.Name != name {
-		j.fail(Revocation, "client %d is told of the revocation %+v of lock %s, which the log does not have", c.number, *told, name)
+		j.fail(Revocation, "client %d is told of the revocation %s of lock %s, which the log does not have", c.number, j.describe(*told), name)
 	}
 }
 
@@ -127,8 +129,8 @@ func (j *Judge) wrongRevoked(revoke lockfsm.Revoke, answer server.Revoked) strin
 	if h := j.holderOf(j.idOf(revoke.Token, revoke.Place)); h != nil {
 		left = max(0, h.RevokedUntil-state.time)
 	}
-	if answer.Over != (state.applied.Result.Status == lockfsm.StaleToken) {
-		return "that entry says otherwise"
+	if answer.Revision != j.model.Revision {
+		left = answer.Left // the model has gone on
 	}
-	return unless(answer.Left == left || answer.Revision != j.model.Revision, "the lock stays unavailable for another time")
+	return cmp.Or(trace.Differs("Over", answer.Over, state.applied.Result.Status == lockfsm.StaleToken), trace.Differs("Left", answer.Left, left))
 }

@@ -224,8 +224,8 @@ func (j *Judge) checkRequestTime(c *Client, r *sentRequest) {
 	bound := answer + tries*2*j.env.Network.LongestClientDelay() + attempts*c.Balancer +
 		j.Monitor.Slowest(attempts*c.config.TTL/4+tries*c.config.LongestPause+promptly)
 	if waited := j.env.Now() - since; waited > bound {
-		j.fail(TimeBound, "client %d has waited %v for the answer to %T%+v while everything worked, and must have it within %v",
-			c.number, waited, r.command, r.command, bound)
+		j.fail(TimeBound, "client %d has waited %v for the answer to %s while everything worked, and must have it within %v",
+			c.number, waited, j.describe(r.command), bound)
 	}
 }
 

@@ -1,7 +1,10 @@
 package oracle
 
 import (
+	"cmp"
+
 	"lockd/internal/harness/lockmodel"
+	"lockd/internal/harness/trace"
 	"lockd/raft"
 	"lockd/server"
 )
@@ -23,13 +26,14 @@ func (j *Judge) checkCounters(m *process) {
 	if m.output.Snapshot != nil {
 		c.snapshots++ // one that still waits for its records counts as well
 	}
-	if got.Calls != c.calls || got.Terms != c.terms || got.Elected != c.elected || got.Snapshots < c.snapshots {
-		j.fail(Status, "server %d has had %d calls, %d terms, %d victories and %d snapshots, and has counted %+v",
-			m.id, c.calls, c.terms, c.elected, c.snapshots, got)
+	wrong := cmp.Or(trace.Differs("Calls", got.Calls, c.calls), trace.Differs("Terms", got.Terms, c.terms),
+		trace.Differs("Elected", got.Elected, c.elected), trace.Differs("Snapshots", got.Snapshots, max(got.Snapshots, c.snapshots)))
+	if wrong != "" {
+		j.fail(Status, "in the statistics of server %d, %s", m.id, wrong)
 	}
 	j.checkApplyCounted(m, &got)
 	if depths := m.server.Depths(); m.idle && (depths.Proposed != 0 || depths.Waiting+depths.Reading > m.weight+m.abandoned) {
-		j.fail(Status, "server %d has applied its whole log and has %d calls, and reports %+v", m.id, len(m.calls), depths)
+		j.fail(Status, "server %d has applied its whole log and has %d calls, and reports %s", m.id, len(m.calls), j.describe(depths))
 	}
 	if missing := c.hole.First; missing != 0 && m.inputs == 1 && (m.Status().Last >= missing) != (got.Repaired > c.before.Repaired) {
 		j.fail(Status, "server %d lacked entry %d, has entry %d, and counts %d more as repaired", m.id, missing, m.Status().Last, got.Repaired-c.before.Repaired)
@@ -45,7 +49,7 @@ func (j *Judge) checkApplyCounted(m *process, got *server.Statistics) {
 		j.checkEvents(m, from, to)
 	}
 	if to == from && len(m.output.Events) > 0 {
-		j.fail(Status, "server %d has applied nothing, and reports the events %+v", m.id, m.output.Events)
+		j.fail(Status, "server %d has applied nothing, and reports the events %s", m.id, j.describe(m.output.Events))
 	}
 	if c := &m.counted; m.Status().Leader != 0 && c.countsFrom == 0 && to > from {
 		c.countsFrom = j.Consensus.LastCommitted()
@@ -66,13 +70,17 @@ func (j *Judge) checkBehind(m *process) {
 // checkTotals checks what a member has added to its totals for the entries of one drain.
 func (j *Judge) checkTotals(m *process, got *server.Statistics, from, to raft.Index) {
 	c, a, b := &m.counted, j.stateAt(from).counts, j.stateAt(to).counts
-	added := [...]uint64{got.Granted - c.before.Granted, got.Released - c.before.Released, got.Expired - c.before.Expired, got.TimedOut - c.before.TimedOut}
-	should := [...]uint64{b.Grants - a.Grants, b.Releases - a.Releases, b.Expiries - a.Expiries, b.TimedOut - a.TimedOut}
+	type totals struct{ Granted, Released, Expired, TimedOut, Applied uint64 }
+	added := totals{
+		got.Granted - c.before.Granted, got.Released - c.before.Released, got.Expired - c.before.Expired,
+		got.TimedOut - c.before.TimedOut, got.Applied - c.before.Applied,
+	}
+	should := totals{b.Grants - a.Grants, b.Releases - a.Releases, b.Expiries - a.Expiries, b.TimedOut - a.TimedOut, 0}
 	if c.countsFrom == 0 || from < c.countsFrom {
 		should = added // the entries from around its start may count or not
 	}
-	if added != should || got.Applied-c.before.Applied != uint64(to-from) {
-		j.fail(Status, "server %d counts %v grants, releases, expiries and timeouts for the entries %d to %d, which have %v", m.id, added, from+1, to, should)
+	if should.Applied = uint64(to - from); added != should {
+		j.fail(Status, "in what server %d counts for %s, %s", m.id, trace.Entries(from+1, to), j.difference(added, should))
 	}
 }
 
@@ -85,10 +93,11 @@ func (j *Judge) checkEvents(m *process, from, to raft.Index) {
 		case len(left) >= len(should) && lockmodel.SameEvents(left[:len(should)], should):
 			left = left[len(should):]
 		case countsFrom != 0 && index > countsFrom: // the entries from around its start may be left out
-			j.fail(Status, "server %d reports the events %+v, and entry %d has %+v", m.id, left, index, should)
+			j.fail(Status, "server %d reports wrong events for entry %d: %s",
+				m.id, index, j.difference(left[:min(len(left), len(should))], should))
 		}
 	}
 	if len(left) > 0 {
-		j.fail(Status, "server %d reports the events %+v, which the entries %d to %d don't have", m.id, left, from+1, to)
+		j.fail(Status, "server %d reports the events %s, which the entries %d to %d don't have", m.id, j.describe(left), from+1, to)
 	}
 }

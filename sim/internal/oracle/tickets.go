@@ -2,6 +2,7 @@ package oracle
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -119,7 +120,7 @@ func (j *Judge) contradiction(t *Ticket, answer server.ItemAnswer) string {
 	case t.Request.Ticket == 0 && j.tickets.told[answer.Ticket] != 0:
 		return "a ticket that a client has had before"
 	case j.model.Version < lockfsm.HoldVersion:
-		return "its ticket while a member may not know the call"
+		return fmt.Sprintf("its ticket, although Hold needs version %d, and version %d is in force", lockfsm.HoldVersion, j.model.Version)
 	case state == server.HoldHeld:
 		return j.contradictedGrant(t, answer)
 	case state == server.HoldLost && lives && !released && answer.Revocation == nil:
@@ -140,13 +141,13 @@ func (j *Judge) contradictedGrant(t *Ticket, answer server.ItemAnswer) string {
 	g := j.grants[told.ID()]
 	switch g.Place = g.PlaceInCalls(); {
 	case g.session != answer.Ticket || g.Claim != told || len(answer.Tokens) != len(t.Set):
-		return "of a grant that the log has not made"
+		return "of a grant that the log has not made: " + told.Describe()
 	case g.minimum != t.AtLeast:
-		return "of a grant with another minimum time than it has asked for"
+		return fmt.Sprintf("of a grant with a minimum time of %v, and has asked for AtLeast:%v", g.minimum, t.AtLeast)
 	case g.releasedElsewhere != 0 && g.releasedElsewhere <= t.sent.revision:
-		return "that it holds the lock, which was released before it asked"
+		return fmt.Sprintf("that it holds the lock, which entry %d had released before it asked", g.releasedElsewhere)
 	case g.maximum != t.AtMost:
-		return "of a grant with another maximum time than it has asked for"
+		return fmt.Sprintf("of a grant with a maximum time of %v, and has asked for AtMost:%v", g.maximum, t.AtMost)
 	case j.revokedBy(told.ID(), t.sent.revision):
 		return "that it holds the lock, which was revoked before it asked"
 	}
@@ -157,7 +158,7 @@ func (j *Judge) contradictedGrant(t *Ticket, answer server.ItemAnswer) string {
 func (j *Judge) TicketRefused(t *Ticket, answer server.Answer) {
 	result, decided := answer.(lockfsm.Result)
 	if refusal, _ := answer.(server.Refusal); refusal.Reason == server.Invalid || decided && result.Status != lockfsm.Unsupported {
-		j.fail(Reply, "client %d has made a valid call with ticket %d, and is refused: %+v", t.client.number, t.Request.Ticket, answer)
+		j.fail(Reply, "client %d has made a valid call with ticket %d, and is refused: %s", t.client.number, t.Request.Ticket, j.describe(answer))
 	}
 }
 

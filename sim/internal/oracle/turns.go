@@ -74,13 +74,13 @@ func (j *Judge) Ends(t *Turn, outcome session.Event) {
 	c := t.client
 	if HandleOf(outcome) != t.Handle || !t.awaitsOutcome() {
 		if rejected, _ := outcome.(session.Rejected); !errors.Is(rejected.Err, session.ErrNotHeld) {
-			j.fail(Reply, "client %d is told a second outcome of a request: %T%+v", c.number, outcome, outcome)
+			j.fail(Reply, "client %d is told a second outcome of a request: %s", c.number, j.describe(outcome))
 		}
 		return
 	}
 	usable := c.session.Until() != 0
 	if usable && !j.mayEndSo(t, outcome) {
-		j.fail(Reason, "client %d has a session, and its request for lock %s ends with %T%+v", c.number, t.Name, outcome, outcome)
+		j.fail(Reason, "client %d has a session, and its request for lock %s ends with %s", c.number, t.Name, j.describe(outcome))
 	}
 	decided := is[session.Released](outcome) || usable && !is[session.Unknown](outcome) && !is[session.Lost](outcome)
 	if id := c.session.ID(); decided && len(j.model.Holders) < manyLocks && j.wants(id, t.Name, t.Value) {

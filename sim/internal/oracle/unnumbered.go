@@ -28,7 +28,7 @@ func (j *Judge) CheckScriptAnswer(acquire lockfsm.Acquire, answer server.Answer)
 	}
 	if result.Status != lockfsm.OK {
 		if j.wants(acquire.Session, acquire.Name, nil) {
-			j.fail(Reply, "session %d is refused lock %s with %+v, and holds it or waits for it", acquire.Session, acquire.Name, answer)
+			j.fail(Reply, "session %d is refused lock %s with %s, and holds it or waits for it", acquire.Session, acquire.Name, j.describe(answer))
 		}
 		return
 	}
@@ -89,7 +89,7 @@ func (m *process) hasCallerAt(place lockfsm.Place) bool {
 // if it comes within an election timeout.
 func (j *Judge) checkResumed(m *process, c *call, r server.Resume, result lockfsm.Result) {
 	if result.Status == lockfsm.OK && (result.Session != r.Acquire.Session || result.Place != r.Place) {
-		j.fail(Reply, "server %d answers the resumed wait of session %d at place %d with %+v", m.id, r.Acquire.Session, r.Place, result)
+		j.fail(Reply, "server %d answers the resumed wait of session %d at place %d with %s", m.id, r.Acquire.Session, r.Place, j.describe(result))
 	}
 	inTime := c.firstResume && r.Place < lockfsm.Place(m.firstEntry) && m.Now() < m.electedAt+m.ElectionTimeout()
 	if result.Status == lockfsm.Canceled && inTime && j.unnumbered.withdrawnIn[r.Place] == m.Status().Term && j.waitedUntil(r.Place, m.firstEntry) {

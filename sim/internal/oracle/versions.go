@@ -151,6 +151,8 @@ func (j *Judge) CheckOutdated(m Member, out *server.Output, sentUnreadable bool)
 		j.fail(InForce, "server %d stops because it is too old: %v; it was sent what it can't read: %v", m.ID(), outdated, sentUnreadable)
 	}
 	if outdated && (out.Record.Sequence != 0 || len(out.Send)+len(out.Replies)+len(out.Queued) > 0 || out.Snapshot != nil) {
-		j.fail(InForce, "server %d has met a version that it does not support, and goes on: %+v", m.ID(), out)
+		j.fail(InForce, "server %d has met a version that it does not support, and goes on: %s", m.ID(), j.describe(server.Output{
+			Record: out.Record, Send: out.Send, Replies: out.Replies, Queued: out.Queued, Snapshot: out.Snapshot,
+		}))
 	}
 }

@@ -15,7 +15,7 @@ import (
 func (j *Judge) CheckWatched(member Member, asked server.Watch, answer server.Watched, copied *lockmodel.Copy) {
 	j.env.CountChecked(probe.WatchAnswers)
 	if wrong := j.wrongWatched(j.process(member), asked, answer, copied); wrong != "" {
-		j.fail(Watching, "server %d answers %+v with %s: %s", member.ID(), asked, j.describe(answer), wrong)
+		j.fail(Watching, "server %d answers %s with %s: %s", member.ID(), j.describe(asked), j.brief(answer), wrong)
 	}
 }
 

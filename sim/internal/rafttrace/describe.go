@@ -6,6 +6,7 @@ import (
 
 	"lockd/internal/harness/trace"
 	"lockd/raft"
+	"lockd/wal"
 )
 
 // Describe describes a message, or any other value of package raft.
@@ -78,7 +79,30 @@ func describeRole(s *raft.Status) string {
 	return text
 }
 
-func describeRecord(r *raft.Record) string {
+// DescribeRecovered says what a log has read from its disk, and which damage it reports.
+func DescribeRecovered(r *wal.Recovered) string {
+	if r.Damaged == nil {
+		return describeStored(&r.Stored)
+	}
+	return fmt.Sprintf("%s; it reports that %v", describeStored(&r.Stored), r.Damaged)
+}
+
+func describeStored(s *raft.Stored) string {
+	text := fmt.Sprintf("term %d, %s, a snapshot at entry %d, and %s", s.Term, describeVote(s.Vote), s.Snapshot.Index, describeEntries(s.Entries))
+	if s.Lease != 0 {
+		text += fmt.Sprintf("; it has promised leases of %v", s.Lease)
+	}
+	if s.RolledBack {
+		text += "; the disk is marked as an old copy"
+	}
+	if s.Damage != nil {
+		text += "; " + Describe(*s.Damage)
+	}
+	return text
+}
+
+// DescribeRecord says what a record contains.
+func DescribeRecord(r *raft.Record) string {
 	text := fmt.Sprintf("term %d, %s", r.Term, describeVote(r.Vote))
 	if r.Snapshot != nil {
 		text += fmt.Sprintf(", a snapshot at entry %d", r.Snapshot.Index)

@@ -75,6 +75,13 @@ func (n *Node) Disk(clause string, arguments ...any) {
 	}
 }
 
+// Audit records what happens to a copy of the member's disk, and makes it the cause of what follows.
+func (n *Node) Audit(clause string, arguments ...any) {
+	if n != nil {
+		n.log.Enter(n.event(trace.Disk, trace.Detail, "is audited on a copy of its disk: "+clause, arguments...))
+	}
+}
+
 // FileOperation is a FileListener.
 func (n *Node) FileOperation(level trace.Level, clause string) {
 	n.log.Add(n.event(trace.Disk, level, "%s", clause))
@@ -82,20 +89,9 @@ func (n *Node) FileOperation(level trace.Level, clause string) {
 
 // Recovered records what a new process has read from its disk.
 func (n *Node) Recovered(s *raft.Stored) {
-	if n == nil {
-		return
+	if n != nil {
+		n.Disk("recovers %s", describeStored(s))
 	}
-	text := fmt.Sprintf("term %d, %s, a snapshot at entry %d, and %s", s.Term, describeVote(s.Vote), s.Snapshot.Index, describeEntries(s.Entries))
-	if s.Lease != 0 {
-		text += fmt.Sprintf("; it has promised leases of %v", s.Lease)
-	}
-	if s.RolledBack {
-		text += "; the disk is marked as an old copy"
-	}
-	if s.Damage != nil {
-		text += "; " + Describe(*s.Damage)
-	}
-	n.Disk("recovers %s", text)
 }
 
 // Started records that the node of a new process runs.

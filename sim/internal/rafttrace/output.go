@@ -8,6 +8,13 @@ import (
 	"lockd/raft"
 )
 
+// BeforeDrain makes the member's last input the cause of an assertion that fails in the drain.
+func (n *Node) BeforeDrain() {
+	if n != nil {
+		n.log.Resume(n.lastInput)
+	}
+}
+
 // AfterDrain records a drain, before any oracle has seen it. The current event is then the last one that has changed
 // the member's state, or else its last input.
 func (n *Node) AfterDrain(r *raft.Record, send []raft.Envelope) {
@@ -18,7 +25,7 @@ func (n *Node) AfterDrain(r *raft.Record, send []raft.Envelope) {
 	cause := n.log.Current()
 	n.recordChanges()
 	if r.Sequence != 0 {
-		e := n.event(trace.Disk, trace.Detail, "hands record %d to its disk: %s", r.Sequence, describeRecord(r))
+		e := n.event(trace.Disk, trace.Detail, "hands record %d to its disk: %s", r.Sequence, DescribeRecord(r))
 		e.Causes[0] = cause
 		n.records = append(n.records, record{r.Sequence, n.log.Add(e)})
 	}
