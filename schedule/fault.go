@@ -61,7 +61,7 @@ const (
 	WriteError  // a write fails, and may have written any part
 	FailedSync  // an fsync fails, and the data is never written, though reads see it
 	FullDisk    // a member's disk is full for a while
-	BitRot      // a bit of durable data flips
+	BitRot      // corruption at rest: a bit of durable data flips
 	Misdirected // a write goes to another place of its file
 	Wipe        // a member comes back with an empty disk
 

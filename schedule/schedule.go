@@ -42,7 +42,7 @@ type Schedule struct {
 	Faults []Strike `json:"faults"`
 }
 
-// Strike is one occurrence of a fault.
+// Strike is an injected fault: one occurrence of a Fault in a run.
 //
 // There are two sorts. An attack comes at the instant At, lasts for Lasts, and hits the Server or Client that it names.
 // An accident hits something that happens anyway, such as a message: Number counts these occasions at Place, and At

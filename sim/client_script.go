@@ -72,8 +72,8 @@ func (s *script) acquire(name string) {
 	}
 	o := oracle.Claim{Name: name, Shape: acquire.Shape}.AddTo(linearizability.Operation{Kind: linearizability.Acquire, Session: uint64(s.session)})
 	r := s.call(acquire, o, func(answer server.Answer, operation int) { s.acquired(acquire, answer, operation) })
-	patience := d.Exponential(draw.Pick(d, w.knobs.SyncTime+w.knobs.MeanDelay, 100*millisecond, 10*second, 10*second))
-	w.after(patience, func() {
+	timeout := d.Exponential(draw.Pick(d, w.knobs.SyncTime+w.knobs.MeanDelay, 100*millisecond, 10*second, 10*second))
+	w.after(timeout, func() {
 		if !r.over {
 			w.Tell("script %d hangs up while it waits for lock %s", s.number+1, name)
 			r.hangUp()

@@ -126,8 +126,8 @@ func (s *setWorker) askNext() {
 	}
 }
 
-// checkPatience is how long a set waits for the answers to its Checks before it asks other members.
-const checkPatience = 200 * millisecond
+// checkTimeout is how long a set waits for the answers to its Checks before it asks other members.
+const checkTimeout = 200 * millisecond
 
 // confirm begins the work of a set whose locks were all granted, or else asks about those that are unconfirmed.
 func (s *setWorker) confirm() {
@@ -141,7 +141,7 @@ func (s *setWorker) confirm() {
 			c.sendCheck(server.Check{Name: s.names[index], Token: s.parts[index].Token}, c.shapeDraws.Below(len(c.world.members)))
 			s.checks[c.lastDirectCall] = index
 		}
-		s.actAt(c.world.Now() + checkPatience)
+		s.actAt(c.world.Now() + checkTimeout)
 	}
 }
 

@@ -91,23 +91,24 @@ type Report struct {
 	Grants     uint64        // locks granted, as the clients learned
 	Releases   uint64        // locks released
 	Contended  uint64        // grants of locks that several clients compete for
-	ByShape    GrantsByShape // zero unless the profile is Shapes
+	ByShape    GrantsByShape // by lock mode; zero unless the profile is Shapes
 	Asked      []int         // for each client, the locks that it asked for while there were faults
 	Simulated  time.Duration
 	Faults     [schedule.Faults]Count // by kind; the array grows when a release adds a kind
 	Probes     []Probe
 	Evidence   evidence.Run // for chaos: no other module can name its type
 
-	Strikes []schedule.Strike       // if Config.Record
+	Strikes []schedule.Strike       // the injected faults, if Config.Record
 	History linearizability.History // if Config.History
 	State   string                  // if Config.Until
 	Trace   *trace.Log              // if Config.Trace
 }
 
-// GrantsByShape counts the grants that clients learned of. The locks of a set count as exclusive ones, too.
+// GrantsByShape counts the grants that clients learned of, by lock mode. The locks of a set count as exclusive ones,
+// too.
 type GrantsByShape struct {
 	Exclusive uint64 `json:"exclusive"`
-	Seats     uint64 `json:"seats"`
+	Seats     uint64 `json:"seats"` // permits of semaphores
 	Shared    uint64 `json:"shared"`
 	Sets      uint64 `json:"sets"` // that were held as a whole
 }

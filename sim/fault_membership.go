@@ -84,7 +84,7 @@ func (n *nemesis) requestChange(m *member, d draw.Draws) {
 		change.Add[0].Address = fmt.Sprint("moved at ", w.Now())
 	}
 	w.TellFault("server %d is asked to add %v, promote %v and remove %v", m.id, consensus.IDs(change.Add), change.Promote, change.Remove)
-	m.askImpatiently(&call{request: server.ChangeMembers{Change: change}}, d)
+	m.askAndMaybeHangUp(&call{request: server.ChangeMembers{Change: change}}, d)
 }
 
 func has(list []raft.Member, id raft.ID) bool {

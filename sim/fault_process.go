@@ -102,7 +102,7 @@ func (n *nemesis) handOver(a *attack) bool {
 	if n.world.knobs.queries != 0 && a.draws.Chance(draw.Million/2) {
 		to = raft.ID(1 + a.draws.Below(len(n.world.members)))
 	}
-	m.askImpatiently(m.transferCall(to, transferAttempts), a.draws)
+	m.askAndMaybeHangUp(m.transferCall(to, transferAttempts), a.draws)
 	return true
 }
 

@@ -171,7 +171,7 @@ func (m *member) outdated(err error) {
 		oracle.Fail(oracle.Recovery, "server %d can't go on from its own snapshot: %v", m.id, err)
 	}
 	if outdated.Needed <= m.supports || outdated.Needed > lockfsm.Newest {
-		m.world.fail(oracle.InForce, "server %d, whose program supports version %d, stops: %v", m.id, m.supports, err)
+		m.world.fail(oracle.InForce, "server %d, whose binary supports version %d, stops: %v", m.id, m.supports, err)
 	}
 	m.world.CountObserved(schedule.Upgrade)
 	m.world.hit(probe.OldProgramRefused)

@@ -47,8 +47,8 @@ type knobs struct {
 
 	topology
 	variety
-	oversight
-	sharing
+	revocationKnobs
+	accessKnobs
 	shaping
 
 	drift         int64 // that the protocol allows, in parts of a million
@@ -70,18 +70,18 @@ type knobs struct {
 	minimums   int // chance in a million that a lock is asked for with a minimum time
 	contention int // chance in a million that a worker wants a shared lock
 
-	leaseReads    int  // chance in a million that a token check may be answered by lease
-	checksAtGrant int  // chance in a million that a client checks its token as soon as it is granted
-	attacksLeases bool // handovers and kills come when they are worst for leases (fault_lease.go)
-	founders      int  // servers that form the cluster; zero: all
-	recovered     bool // the run continues from a lost cluster
-	tickets       bool // each client also takes locks by the call Hold
-	batches       bool // it then has several tickets, and mostly calls by HoldBatch
-	bulk          bool // the first client holds more locks than its request window has numbers (client_bulk.go)
-	aimsRot       bool // bit rot hits what a member needs, which then restarts (fault_disk.go)
-	collects      bool // followers may collect committed entries, because nobody observes them
-	wallClocks    bool // members are told the time of day
-	retunes       bool // members restart with other election timeouts
+	leaseReads     int  // chance in a million that a token check may be answered by lease
+	checksAtGrant  int  // chance in a million that a client checks its token as soon as it is granted
+	attacksLeases  bool // handovers and kills come when they are worst for leases (fault_lease.go)
+	initialMembers int  // servers that form the cluster; zero: all
+	recovered      bool // the run continues from a lost cluster
+	tickets        bool // each client also takes locks by the call Hold
+	batches        bool // it then has several tickets, and mostly calls by HoldBatch
+	bulk           bool // the first client holds more locks than its request window has numbers (client_bulk.go)
+	aimsRot        bool // bit rot hits what a member needs, which then restarts (fault_disk.go)
+	collects       bool // followers may collect committed entries, because nobody observes them
+	wallClocks     bool // members are told the time of day
+	retunes        bool // members restart with other election timeouts
 
 	hoards          bool  // a client runs into the limits (client_hoarder.go)
 	step, drainWork int   // of the lock machine and of a server; zero: the default
@@ -111,8 +111,8 @@ func drawKnobs(c Config) knobs {
 	k.drawMinimums(c)
 	k.drawDirectWrites(c)
 	k.drawVariety(c)
-	k.drawOversight(c)
-	k.drawSharing(c)
+	k.drawRevocations(c)
+	k.drawAccess(c)
 	k.batches = k.tickets && k.varied && draw.New(c.Seed, "batches").Chance(2*draw.Million/3)
 	k.drawShaping(c)
 	k.drawBatching(c)
@@ -265,7 +265,7 @@ func (k *knobs) drawFaults(d draw.Draws) {
 // drawMembers enables changes of the membership. No disks are destroyed in such a run: a minority of its nodes may be a
 // majority of its members.
 func (k *knobs) drawMembers(d draw.Draws, nodes int) {
-	k.founders = min(nodes, draw.Pick(d, 1, 2, 3, 3, 4, 5))
+	k.initialMembers = min(nodes, draw.Pick(d, 1, 2, 3, 3, 4, 5))
 	k.Enabled[schedule.Members] = true
 	k.every[schedule.Members] = draw.Pick(d, 200*millisecond, 500*millisecond, second, 3*second)
 	for f, is := range destroys {

@@ -8,18 +8,18 @@ import (
 	"lockd/sim/draw"
 )
 
-// sharing holds the knobs of the profile "access", and of some runs of "shapes". All are zero in the other runs, whose
-// members have no rules.
-type sharing struct {
+// accessKnobs holds the knobs of the profile "access", and of some runs of "shapes". All are zero in the other runs,
+// whose members have no rules.
+type accessKnobs struct {
 	intrudes              time.Duration // mean time between two bursts of the intruder
 	reportsAt, enforcesAt time.Duration // when the members get rules that only report, and when they enforce them
 	quota                 access.Quota  // of the erratic client
 	forgetful             bool          // the first server is restarted without rules, until the healing
 }
 
-func (s *sharing) hasRules() bool { return s.intrudes != 0 }
+func (k *accessKnobs) hasRules() bool { return k.intrudes != 0 }
 
-func (k *knobs) drawSharing(c Config) {
+func (k *knobs) drawAccess(c Config) {
 	if c.Profile != Access && (c.Profile != Shapes || !draw.New(c.Seed, "rules?").Chance(draw.Million/5)) {
 		return
 	}
@@ -31,6 +31,6 @@ func (k *knobs) drawSharing(c Config) {
 	k.tickets = d.Chance(draw.Million / 2)
 	k.Enabled[schedule.Stray] = false // the intruder tries that, in vain
 	if k.forgetful = d.Chance(draw.Million/4) && c.Members > 1; k.forgetful {
-		k.Scrutiny = false // those oracles know no member that is healthy and refuses everybody
+		k.ExpensiveChecks = false // those oracles know no member that is healthy and refuses everybody
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"lockd/sim/draw"
 )
 
-// oversight holds the knobs of the runs in which an operator watches locks and revokes them. All are zero in the other
-// runs, and in older schedules, without Revocations.
-type oversight struct {
+// revocationKnobs holds the knobs of the runs in which an operator watches locks and revokes them. All are zero in the
+// other runs, and in older schedules, without Revocations.
+type revocationKnobs struct {
 	revokes    time.Duration // mean time between two grants that the operator picks for a revocation
 	maximums   int           // chance in a million that a lock is asked for with a maximum time
 	oldClients int           // chance in a million that a client does not understand revocations
@@ -16,17 +16,17 @@ type oversight struct {
 	eventBytes int // memory of a member for events, and again for histories; zero: the default
 }
 
-func (o *oversight) isOverseen() bool { return o.revokes != 0 }
+func (k *revocationKnobs) hasRevocations() bool { return k.revokes != 0 }
 
-// overseenShares is the chance in a million that a run of a profile has these knobs.
-var overseenShares = map[string]int{
+// revocationShares is the chance in a million that a run of a profile has these knobs.
+var revocationShares = map[string]int{
 	Default: draw.Million / 4, Versions: 3 * draw.Million / 4, Revocations: draw.Million, Access: draw.Million / 2,
 	Shapes: 3 * draw.Million / 4,
 }
 
-func (k *knobs) drawOversight(c Config) {
+func (k *knobs) drawRevocations(c Config) {
 	d := draw.New(c.Seed, "oversight")
-	if !d.Chance(overseenShares[c.Profile]) || c.Schedule != nil && !c.Schedule.Revocations {
+	if !d.Chance(revocationShares[c.Profile]) || c.Schedule != nil && !c.Schedule.Revocations {
 		return
 	}
 	k.wallClocks = true

@@ -33,7 +33,7 @@ const defaultUncommitted = 1 << 20
 
 func (k *knobs) drawVariety(c Config) {
 	k.uncommittedBytes = defaultUncommitted
-	scrutinized := k.drawScrutiny(c)
+	expensive := k.drawExpensiveChecks(c)
 	if c.Schedule != nil && !c.Schedule.Varied || c.Profile == Thousand {
 		return
 	}
@@ -63,7 +63,7 @@ func (k *knobs) drawVariety(c Config) {
 		k.Enabled[schedule.Trap], k.Chance[schedule.Trap] = true, draw.Million/2
 		k.traps[membershipUncommitted], k.traps[jointCommitted] = d.Chance(draw.Million/2), true
 	}
-	if !scrutinized { // these would cost time, and few oracles would look at them
+	if !expensive { // these would cost time, and few oracles would look at them
 		k.queries, k.scripts, k.mistakes, k.Enabled[schedule.Garble] = 0, 0, 0, false
 	}
 	switch kind := draw.New(c.Seed, "kind of run").Below(16); {

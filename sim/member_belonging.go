@@ -6,10 +6,10 @@ import (
 	"lockd/raft"
 )
 
-// founders returns the number of initial members.
-func (w *world) founders() int {
-	if w.knobs.founders != 0 {
-		return w.knobs.founders
+// initialMembers returns the number of initial members.
+func (w *world) initialMembers() int {
+	if w.knobs.initialMembers != 0 {
+		return w.knobs.initialMembers
 	}
 	return w.config.Members
 }

@@ -46,8 +46,8 @@ type frame struct {
 // ask makes an operator's call, whose answer only the judge reads.
 func (m *member) ask(request server.Request) { m.submit(&call{request: request}) }
 
-// askImpatiently submits the call of an operator who sometimes hangs up at once.
-func (m *member) askImpatiently(c *call, d draw.Draws) {
+// askAndMaybeHangUp submits the call of an operator who sometimes hangs up at once.
+func (m *member) askAndMaybeHangUp(c *call, d draw.Draws) {
 	m.submit(c)
 	if m.world.knobs.queries != 0 && d.Chance(draw.Million/8) {
 		m.hangUp(m.lastCall)

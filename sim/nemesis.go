@@ -104,15 +104,15 @@ func (n *nemesis) attack(plan uint64) bool {
 	return done
 }
 
-// firstGrantPatience is how long drawn attacks may keep the cluster from making its first grant.
-const firstGrantPatience = 20 * time.Second
+// firstGrantTimeout is how long drawn attacks may keep the cluster from making its first grant.
+const firstGrantTimeout = 20 * time.Second
 
 // rests reports whether attacks that are due now are left out. Some runs draw so many faults that no majority ever
 // lasts long enough for a grant, and they would say nothing about locks. There the attacks wait for the first grant,
 // unless it can never come.
 func (n *nemesis) rests() bool {
 	w := n.world
-	starved := w.config.Schedule == nil && w.Now() >= firstGrantPatience && w.grants == 0 && !w.scriptServed
+	starved := w.config.Schedule == nil && w.Now() >= firstGrantTimeout && w.grants == 0 && !w.scriptServed
 	return starved && !w.majorityDestroyed() || w.Now() < n.quietUntil
 }
 

@@ -17,7 +17,7 @@ const (
 	deaf                           // receives no message; its elections must not disturb the others
 	mute                           // receives all messages, and no message of it arrives
 	down
-	standing // paused
+	paused
 	permanentFaults
 )
 
@@ -69,7 +69,7 @@ func (n *nemesis) drawCore() {
 		case size > 0:
 			m.core = true
 			size--
-		case w.knobs.founders != 0, w.knobs.Enabled[schedule.Members]: // after changes any member may be needed
+		case w.knobs.initialMembers != 0, w.knobs.Enabled[schedule.Members]: // after changes any member may be needed
 			m.core = true
 		case w.config.Profile != Calm: // in a calm run no member stays broken
 			n.breakForGood(m, how)
@@ -94,9 +94,9 @@ func (n *nemesis) breakForGood(m *member, how permanentFault) {
 	switch {
 	case how == down && m.Running():
 		m.Kill(2 * w.livenessTimeout())
-	case how == standing && m.Running():
+	case how == paused && m.Running():
 		m.Pause()
-	case how == down || how == standing:
+	case how == down || how == paused:
 		m.StayDown() // it was down already
 	}
 }

@@ -48,7 +48,7 @@ func (w *world) faultOf(m *member) permanentFault {
 	case !m.Running():
 		return down
 	case m.Paused():
-		return standing
+		return paused
 	case !hears && !heard:
 		return isolated
 	case !hears:

@@ -32,7 +32,7 @@ func TestTheScheduleOfARunWhoseAttacksHaveRestedGivesTheSameRun(t *testing.T) {
 	rests := func() bool {
 		w := newWorld(config, nil)
 		w.begin()
-		w.runUntil(firstGrantPatience, func() bool { return w.grants > 0 })
+		w.runUntil(firstGrantTimeout, func() bool { return w.grants > 0 })
 		return w.nemesis.rests()
 	}
 	for !rests() {
@@ -47,7 +47,7 @@ func TestDrawnAttacksRestOnlyUntilTheFirstGrant(t *testing.T) {
 	w := newWorld(Config{Seed: 1, Profile: Calm, Members: 3, Clients: 1, Duration: time.Minute}, nil)
 	w.begin()
 	require.False(t, w.nemesis.rests(), "at the start")
-	w.runUntil(firstGrantPatience, func() bool { return false })
+	w.runUntil(firstGrantTimeout, func() bool { return false })
 	require.False(t, w.nemesis.rests(), "after grants")
 
 	w.grants, w.scriptServed = 0, false

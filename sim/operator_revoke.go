@@ -23,9 +23,9 @@ type revoker struct {
 	stuck map[oracle.GrantID]bool // the holders of these grants keep their locks for longer than a lease
 }
 
-// startOversight starts the revoker and the watchers, if the run has them.
-func (w *world) startOversight() {
-	if !w.knobs.isOverseen() {
+// startRevokerAndWatchers starts the revoker and the watchers, if the run has them.
+func (w *world) startRevokerAndWatchers() {
+	if !w.knobs.hasRevocations() {
 		return
 	}
 	w.revoker = revoker{world: w, draws: draw.New(w.config.Seed, "revoker"), stuck: map[oracle.GrantID]bool{}}
@@ -96,7 +96,7 @@ func (r *revoker) revoke(g oracle.Claim, revoke lockfsm.Revoke) {
 	if !g.IsReader() || revoke.Place != 0 {
 		w.recordRevocation(g)
 	}
-	m.askImpatiently(&call{request: revoke}, r.draws)
+	m.askAndMaybeHangUp(&call{request: revoke}, r.draws)
 }
 
 // recordRevocation adds a revocation to the history, as a release by somebody else that got no answer: the grant may

@@ -13,7 +13,7 @@ const (
 	StateMachine Oracle = "state-machine"       // members that have applied the same entries are in the same state
 	// Term and commit index of a process never fall, nor a term across a restart.
 	Monotonic Oracle = "monotonic"
-	Loyalty   Oracle = "loyalty" // a member grants no pre-vote against a leader that it hears
+	Loyalty   Oracle = "loyalty" // leader stickiness: a member grants no pre-vote against a leader that it hears
 	// A healthy leader keeps its post, or hands over to a member that does better.
 	Stability Oracle = "stable-leader"
 	// A member that was told of its removal did not belong to the cluster as of the entry that it was told of.
@@ -42,7 +42,7 @@ const (
 	// Once access rules are required, no session or lock is used or changed by an identity without the right.
 	Ownership    Oracle = "ownership"
 	HolderLimit  Oracle = "holder-limit"  // a lock never has more holders than any of them allows
-	Seating      Oracle = "seat"          // each holder of a semaphore has a seat of its own, within its limit
+	Seating      Oracle = "seat"          // each holder of a semaphore has its own permit (seat), within its limit
 	ReaderWriter Oracle = "reader-writer" // a shared holder is never together with one that is not shared
 	Overtaking   Oracle = "overtaking"    // no request is granted while an earlier one waits, whatever their shapes are
 	// No request is left waiting while its lock has room for it, or for long after the faults have ended.

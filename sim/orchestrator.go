@@ -34,7 +34,7 @@ type orchestrator struct {
 
 // orchestrate draws the knobs of the profile. Disks are emptied, and not damaged in other ways.
 func (k *knobs) orchestrate(d draw.Draws, nodes int) {
-	k.founders = min(nodes, draw.Pick(d, 1, 3, 3, nodes, nodes))
+	k.initialMembers = min(nodes, draw.Pick(d, 1, 3, 3, nodes, nodes))
 	k.Enabled[schedule.BitRot], k.Enabled[schedule.Misdirected], k.Enabled[schedule.Wipe] = false, false, true
 	k.Enabled[schedule.LeaderMuted] = d.Chance(draw.Million / 2)
 	k.every[schedule.Wipe] = draw.Pick(d, second, 3*second, 10*second)
@@ -60,15 +60,15 @@ func (o *orchestrator) start() {
 func (o *orchestrator) peersOf(m *member) (ids []raft.ID) {
 	w := o.world
 	for _, other := range w.members {
-		if other.place < w.founders() || !o.isFounder(m) {
+		if other.place < w.initialMembers() || !o.isInitialMember(m) {
 			ids = append(ids, other.id)
 		}
 	}
 	return ids
 }
 
-func (o *orchestrator) isFounder(m *member) bool {
-	return m.place < o.world.founders() && !o.emptied[m.place]
+func (o *orchestrator) isInitialMember(m *member) bool {
+	return m.place < o.world.initialMembers() && !o.emptied[m.place]
 }
 
 // act calls Init at one member, whether or not the cluster exists, and lets the twin apply.
@@ -78,7 +78,7 @@ func (o *orchestrator) act() {
 		return
 	}
 	o.initializes = true
-	switch m := w.members[o.draws.Below(w.founders())]; {
+	switch m := w.members[o.draws.Below(w.initialMembers())]; {
 	case m.formation == nil || m.Paused():
 	case m.Running():
 		m.ask(server.Init{Above: o.above})
@@ -103,7 +103,7 @@ func (o *orchestrator) applyAsTwin() {
 func (o *orchestrator) emptyVolume(m *member) bool {
 	w := o.world
 	// Initial members that have only promised learn of their cluster from another initial member.
-	knowsCluster := func(other *member) bool { return other != m && other.place < w.founders() && other.formed }
+	knowsCluster := func(other *member) bool { return other != m && other.place < w.initialMembers() && other.formed }
 	if !slices.ContainsFunc(w.members, knowsCluster) {
 		return false
 	}
@@ -184,7 +184,7 @@ func (o *orchestrator) checkDecision(m *member, out formation.Output) {
 	switch {
 	case bootstraps && !o.initializes:
 		w.fail(oracle.Admission, "server %d begins to bootstrap a cluster, and nobody has called Init", m.id)
-	case bootstraps && !o.isFounder(m):
+	case bootstraps && !o.isInitialMember(m):
 		w.fail(oracle.Admission, "server %d begins to bootstrap a second cluster", m.id)
 	case target == nil:
 	case o.cluster == wal.ClusterID{}:

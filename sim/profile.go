@@ -39,7 +39,7 @@ const (
 	Repair       = "repair"
 	Revocations  = "revocations"
 	Access       = "access"
-	Shapes       = "shapes"
+	Shapes       = "shapes" // lock modes
 	Raft         = "raft"
 	// MembersChange is named after its fault, which is schedule.Members.
 	MembersChange = "members"

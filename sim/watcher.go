@@ -96,10 +96,10 @@ func (r *watcher) useBookmark() {
 }
 
 // giveUpAfter plans to hang up the call that is made next, unless it is answered.
-func (r *watcher) giveUpAfter(patience time.Duration) {
+func (r *watcher) giveUpAfter(timeout time.Duration) {
 	m, turn := r.member, r.turn
 	id, boot := m.lastCall+1, m.Boot()
-	r.world.after(patience, func() {
+	r.world.after(timeout, func() {
 		if r.turn != turn {
 			return
 		}

@@ -203,7 +203,7 @@ func (w *world) begin() {
 	w.startOperator()
 	w.startScripts()
 	w.startErratic()
-	w.startOversight()
+	w.startRevokerAndWatchers()
 	if w.knobs.wallClocks {
 		w.startWallClocks()
 	}
@@ -216,7 +216,7 @@ func (w *world) begin() {
 // bootstrap lets the cluster and its oracles begin with the first snapshot.
 func (w *world) bootstrap() {
 	// Promises are inherited in the runs that attack leases, because all members have the newest binary there.
-	w.consensus = w.cluster.Bootstrap(w.founders(), consensus.Config{
+	w.consensus = w.cluster.Bootstrap(w.initialMembers(), consensus.Config{
 		First: w.firstSnapshot(), Observer: observer{w},
 		Better: w.knobs.better, InheritsPromises: w.knobs.attacksLeases, ElectionTimeout: w.knobs.election,
 	})

@@ -29,7 +29,7 @@ func newJudge(w *world) *oracle.Judge {
 // settings returns the knobs on which promises depend.
 func (k *knobs) settings() oracle.Settings {
 	return oracle.Settings{
-		Scrutiny: k.Scrutiny, Server: k.server(k.raft(1, 0, k.election, draw.Draws{}), lockfsm.Newest),
+		ExpensiveChecks: k.ExpensiveChecks, Server: k.server(k.raft(1, 0, k.election, draw.Draws{}), lockfsm.Newest),
 		LargestBudget: k.budgetOf(2), ClusterDrift: k.maxDrift, LongestTTL: k.ttlHigh,
 		Quota: lockfsm.Quota(k.quota), EnforcedFrom: k.enforcesAt,
 		Rules: k.hasRules(), Shapes: k.hasShapes(), Watchers: k.watchers > 0, WallClocks: k.wallClocks,

@@ -102,7 +102,7 @@ func (d *Disk) FlipBit(name string, bit int64) {
 	}
 }
 
-// Rotten reports whether a file has a flipped bit that was not overwritten since.
+// Rotten reports whether a file has corruption at rest: a flipped bit that was not overwritten since.
 func (d *Disk) Rotten(name string) bool { return d.names[name] != nil && len(d.names[name].flips) > 0 }
 
 // Blank makes one sector of a file read as zeros, as if it had never been written.

@@ -81,10 +81,10 @@ func TestTheGuardMendsBothStories(t *testing.T) {
 // No chunk is reported without a result: given time, each one has exactly one, whichever worker pauses.
 func TestMendedVideoQueue(t *testing.T) {
 	require.Equal(t, chunks, videoQueue.Mended(nil).Work)
-	patient := videoQueue
-	patient.lasts = 20 * time.Minute
+	longer := videoQueue
+	longer.lasts = 20 * time.Minute
 	for seed := range uint64(30) {
-		require.Equal(t, chunks, patient.perform(newStage(seed, true, true, nil)).Work, "seed %d", seed)
+		require.Equal(t, chunks, longer.perform(newStage(seed, true, true, nil)).Work, "seed %d", seed)
 	}
 }
 

@@ -15,8 +15,9 @@ type twin struct {
 	seed uint64
 	// plan returns the faults. Some must come at a certain moment, such as the grant of a lock, which a dry run finds.
 	plan func(dryRun) []plannedFault
-	// proof names the probes of the simulation that must have been hit; otherwise the faults made no difference.
-	proof []string
+	// requiredProbes names the probes of the simulation that must have been hit; otherwise the faults made no
+	// difference.
+	requiredProbes []string
 }
 
 // dryRun runs the simulation with the first faults of a plan. Up to the next fault, the real run will be the same.
@@ -86,7 +87,7 @@ func (t twin) examine(r sim.Report, faults []plannedFault) error {
 	for _, probe := range r.Probes {
 		hits[probe.Name] = probe.Hits
 	}
-	for _, name := range t.proof {
+	for _, name := range t.requiredProbes {
 		if hits[name] == 0 {
 			return fmt.Errorf("with lockd it did not come about that %s", name)
 		}

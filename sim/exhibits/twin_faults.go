@@ -13,8 +13,8 @@ func seconds(s float64) schedule.Duration { return schedule.Duration(s * float64
 
 // stoppedHolder pauses four clients for longer than any lease, each just after it was granted a lock that others want.
 var stoppedHolder = twin{
-	seed:  2,
-	proof: []string{"a holder's session expires", "a client loses its session", "the resource refuses an old token"},
+	seed:           2,
+	requiredProbes: []string{"a holder's session expires", "a client loses its session", "the resource refuses an old token"},
 	plan: func(try dryRun) []plannedFault {
 		return atGrants(try, stop, stop, stop, stop)
 	},
@@ -22,8 +22,8 @@ var stoppedHolder = twin{
 
 // workersThatVanish pauses two holders, and crashes two.
 var workersThatVanish = twin{
-	seed:  7,
-	proof: []string{"a holder's session expires", "a client loses its session"},
+	seed:           7,
+	requiredProbes: []string{"a holder's session expires", "a client loses its session"},
 	plan: func(try dryRun) []plannedFault {
 		return atGrants(try, stop, crash, stop, crash)
 	},
@@ -69,8 +69,8 @@ func isShared(lock string) bool { return len(lock) == 1 }
 
 // lateDemands delays some of the clients' calls to the file until they have released the lock.
 var lateDemands = twin{
-	seed:  2,
-	proof: []string{"the resource refuses an old token"},
+	seed:           2,
+	requiredProbes: []string{"the resource refuses an old token"},
 	plan: func(dryRun) (faults []plannedFault) {
 		for number := uint64(8); number <= 80; number += 8 {
 			for client := 1; client <= clients; client++ {
@@ -86,8 +86,8 @@ var lateDemands = twin{
 
 // leadersWithOtherClocks sets the clocks of all servers hours apart, and then kills one server after the other.
 var leadersWithOtherClocks = twin{
-	seed:  17,
-	proof: []string{"a leader is deposed"},
+	seed:           17,
+	requiredProbes: []string{"a leader is deposed"},
 	plan: func(dryRun) (faults []plannedFault) {
 		for server := 1; server <= servers; server++ {
 			ahead := time.Duration(servers-server+2) * time.Hour
@@ -108,8 +108,8 @@ var leadersWithOtherClocks = twin{
 // entriesThatReachFew lets only one other server hear each server in turn, so that what it writes as the leader reaches
 // two of five. Meanwhile clients crash.
 var entriesThatReachFew = twin{
-	seed:  3,
-	proof: []string{"a leader is deposed", "entries are cut from a log"},
+	seed:           3,
+	requiredProbes: []string{"a leader is deposed", "entries are cut from a log"},
 	plan: func(dryRun) (faults []plannedFault) {
 		for server := 1; server <= servers; server++ {
 			at, heard := seconds(float64(4*server)), server%servers+1
@@ -150,8 +150,8 @@ var serversWhoseClocksJump = twin{
 
 // strayReleases sends releases a second time, often when another client holds the lock.
 var strayReleases = twin{
-	seed:  2,
-	proof: []string{"a release shows an old token"},
+	seed:           2,
+	requiredProbes: []string{"a release shows an old token"},
 	plan: func(dryRun) (faults []plannedFault) {
 		for number := uint64(5); number <= 40; number += 5 {
 			for client := 1; client <= clients; client++ {

@@ -31,8 +31,8 @@ func TestTwinSurvives(t *testing.T) {
 func TestTwinWithoutFaultsFails(t *testing.T) {
 	good := sim.Report{Verdict: sim.Pass, Grants: 1}
 	for _, e := range All() {
-		if len(e.twin.proof) > 0 {
-			require.ErrorContains(t, e.twin.examine(good, nil), "it did not come about that "+e.twin.proof[0])
+		if len(e.twin.requiredProbes) > 0 {
+			require.ErrorContains(t, e.twin.examine(good, nil), "it did not come about that "+e.twin.requiredProbes[0])
 		}
 	}
 	faults := serversWhoseClocksJump.plan(nil)

@@ -15,7 +15,7 @@ const backsOff sim.Oracle = "backoff"
 const (
 	leastFirstWait = 10 * time.Millisecond // it doubles with each throttled request in a row
 	leastLongWait  = 500 * time.Millisecond
-	leastPatience  = 30 * time.Second
+	minRetryTime   = 30 * time.Second
 )
 
 // pace is what the judge knows of the requests of one call.
@@ -62,7 +62,7 @@ func (p *pace) answered(now time.Duration, method string, err error) {
 
 // failed looks at a call that has failed before its deadline.
 func (j *judge) failed(p *pace, now time.Duration) {
-	if p.throttled && now-p.began < leastPatience {
+	if p.throttled && now-p.began < minRetryTime {
 		j.fail(backsOff, "%v gives up after only %v, because it was throttled", p.of, now-p.began)
 	}
 }

@@ -25,11 +25,12 @@ func (f *Filter) Selects(e *Event) bool {
 	case e.At < f.From || f.To != 0 && e.At > f.To:
 		return false
 	}
-	return concernsOne(e, f.Servers, ServerPlace) && concernsOne(e, f.Clients, ClientPlace) &&
+	return involvesAny(e, f.Servers, ServerPlace) && involvesAny(e, f.Clients, ClientPlace) &&
 		(len(f.Locks) == 0 || names(e, func(t Topic) bool { return t.Kind == LockTopic && slices.Contains(f.Locks, t.Name) }))
 }
 
-func concernsOne(e *Event, numbers []int, placeOf func(int) Place) bool {
+// involvesAny reports whether an event happens at one of the numbered places or names one. It is true without numbers.
+func involvesAny(e *Event, numbers []int, placeOf func(int) Place) bool {
 	return len(numbers) == 0 || slices.ContainsFunc(numbers, func(number int) bool {
 		place := placeOf(number)
 		return e.Place == place || e.Peer == place || names(e, func(t Topic) bool { return t.Place() == place })

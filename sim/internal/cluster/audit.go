@@ -38,7 +38,7 @@ type auditor struct {
 func (m *Member) noteRecord(r *raft.Record) {
 	a := &m.auditor
 	a.credit += m.tuning.AuditBytes
-	if m.tuning.Scrutiny {
+	if m.tuning.ExpensiveChecks {
 		m.drill()
 	}
 	a.largest = max(a.largest, len(r.Entries))
@@ -67,7 +67,7 @@ func (m *Member) auditable() bool {
 // audit is called when a file has been removed or renamed, and before that is durable.
 func (m *Member) audit() {
 	a := &m.auditor
-	if !m.tuning.Scrutiny || !m.auditable() || a.credit < 0 || a.draws.Chance(m.auditSkips()) {
+	if !m.tuning.ExpensiveChecks || !m.auditable() || a.credit < 0 || a.draws.Chance(m.auditSkips()) {
 		return
 	}
 	a.credit -= m.disk.Used()

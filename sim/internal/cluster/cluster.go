@@ -80,16 +80,16 @@ type Output struct {
 
 // Tuning says how the members work. They read it whenever they need it.
 type Tuning struct {
-	Batch        int           // maximum number of inputs before a drain
-	Linger       time.Duration // longest wait for more inputs
-	SyncTime     time.Duration // mean time of an fsync
-	SegmentBytes int64
-	DirectWrites bool          // the file system takes direct writes; read when a member is added
-	Scrub        time.Duration // between two portions of a scrub
-	Scrutiny     bool          // the monitor watches each step, and disks are audited and drilled
-	AuditBytes   int64         // that audits of the disk may read for each record written (audit.go)
-	DrillBytes   int64         // the same for drills (drill.go)
-	Atlas        int           // maximum number of disks that may lose durable data; zero: a minority
+	Batch           int           // maximum number of inputs before a drain
+	Linger          time.Duration // longest wait for more inputs
+	SyncTime        time.Duration // mean time of an fsync
+	SegmentBytes    int64
+	DirectWrites    bool          // the file system takes direct writes; read when a member is added
+	Scrub           time.Duration // between two portions of a scrub
+	ExpensiveChecks bool          // the monitor watches each step, and disks are audited and drilled
+	AuditBytes      int64         // that audits of the disk may read for each record written (audit.go)
+	DrillBytes      int64         // the same for drills (drill.go)
+	Atlas           int           // maximum number of disks that may lose durable data; zero: a minority
 }
 
 // Config describes a cluster.

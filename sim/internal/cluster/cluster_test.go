@@ -64,7 +64,7 @@ func newFlawedRun(f flaw) *run {
 	})
 	r.cluster = New(Config{
 		Environment: r.Environment, Flush: &[environment.MaxMembers]time.Duration{}, Fail: r.Violated, Reached: func(Situation) {},
-		Tuning:   &Tuning{Batch: 4, Linger: time.Millisecond, SyncTime: time.Millisecond, SegmentBytes: 8 << 10, Scrub: time.Second, Scrutiny: true},
+		Tuning:   &Tuning{Batch: 4, Linger: time.Millisecond, SyncTime: time.Millisecond, SegmentBytes: 8 << 10, Scrub: time.Second, ExpensiveChecks: true},
 		NewClock: func(d draw.Draws) environment.Clock { return environment.NewClock(d.Between(0, time.Hour), 0, 0) },
 	})
 	for range 5 {

@@ -246,13 +246,13 @@ func (m *Member) input(input any) {
 		m.service.Input(input)
 		return
 	}
-	if m.tuning.Scrutiny {
+	if m.tuning.ExpensiveChecks {
 		m.cluster.monitor.BeforeStep(m, input)
 	}
 	m.service.Input(input)
 	m.trace.AfterStep()
 	m.cluster.judge.AfterStep(m)
-	if m.tuning.Scrutiny {
+	if m.tuning.ExpensiveChecks {
 		m.cluster.monitor.AfterStep(m)
 	}
 }
@@ -267,7 +267,7 @@ func (m *Member) drain() {
 	m.trace.AfterDrain(&m.output.Record, m.output.Send)
 	cause := m.env.Log().Current()
 	m.status = m.cluster.judge.AfterDrain(m, &m.output.Record)
-	if m.tuning.Scrutiny {
+	if m.tuning.ExpensiveChecks {
 		m.cluster.monitor.AfterDrain(m, &m.status, &m.output.Record, m.output.Send)
 	}
 	m.draining = true // a full disk is an input, and another drain would overwrite this output

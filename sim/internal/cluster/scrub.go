@@ -130,7 +130,7 @@ func (m *Member) checkScrubReport(err error) {
 func (m *Member) checkPass() {
 	for _, p := range m.scrubber.mustFind {
 		if m.stillRotten(p) && !slices.Contains(m.scrubber.found, p) {
-			m.cluster.fail(Scrubbing, "a scrub of server %d has read %s, and not found what has rotted in it", m.id, p.name)
+			m.cluster.fail(Scrubbing, "a scrub of server %d has read %s, and not found the corruption in it", m.id, p.name)
 		}
 	}
 	m.scrubber.mustFind = nil
@@ -145,7 +145,7 @@ func (m *Member) checkReplaced() {
 	_, s.replaced = m.log.Rot()
 	for _, p := range s.unreplaced {
 		if m.stillRotten(p) {
-			m.cluster.fail(Scrubbing, "server %d calls %s replaced, and it is as rotten as it was", m.id, p.name)
+			m.cluster.fail(Scrubbing, "server %d calls %s replaced, and it is still corrupt", m.id, p.name)
 		}
 		m.rottenFiles = slices.DeleteFunc(m.rottenFiles, func(name string) bool { return name == p.name && !m.disk.Rotten(name) })
 		m.cluster.config.Reached(RotReplaced)
@@ -162,7 +162,7 @@ func (m *Member) CheckReplacedInTime() {
 		return // files from before the damage go first, and only when the log is repaired
 	}
 	if m.snapshot == nil && cure != 0 && cure <= applied && m.env.Now()-m.scrubber.foundAt > replaceTime {
-		m.cluster.fail(Scrubbing, "server %d found rot at %v, and has not replaced it by %v, though it has applied entry %d", m.id, m.scrubber.foundAt, m.env.Now(), applied)
+		m.cluster.fail(Scrubbing, "server %d found corruption at %v, and has not replaced it by %v, though it has applied entry %d", m.id, m.scrubber.foundAt, m.env.Now(), applied)
 	}
 }
 

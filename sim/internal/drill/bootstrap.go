@@ -10,13 +10,13 @@ import (
 
 var newCluster = wal.ClusterID{'d', 'r', 'i', 'l', 'l'}
 
-// founders returns a membership that is not sorted: the log has to do that.
-func (d *drill) founders() raft.Membership {
+// initialMembers returns a membership that is not sorted: the log has to do that.
+func (d *drill) initialMembers() raft.Membership {
 	return raft.Membership{Members: []raft.Member{{ID: d.options.Member + 1, Incarnation: 1}, {ID: d.options.Member, Incarnation: 2}}}
 }
 
-func (d *drill) sortedFounders() raft.Membership {
-	sorted := d.founders()
+func (d *drill) sortedInitialMembers() raft.Membership {
+	sorted := d.initialMembers()
 	slices.Reverse(sorted.Members)
 	return sorted
 }
@@ -27,7 +27,7 @@ func (d *drill) bootstrap() {
 	joins, promised := d.oneIn(3), false
 	var want raft.Stored
 	if !joins {
-		want = raft.Stored{Term: 1, Snapshot: raft.Snapshot{Index: 1, Term: 1, Membership: d.sortedFounders()}}
+		want = raft.Stored{Term: 1, Snapshot: raft.Snapshot{Index: 1, Term: 1, Membership: d.sortedInitialMembers()}}
 	}
 	d.reset(&want)
 	for {
@@ -35,7 +35,7 @@ func (d *drill) bootstrap() {
 		if !found.Identity.Formed() {
 			d.checkUnformed(&found, promised)
 			if !joins && !promised && d.oneIn(2) {
-				if promised = d.insist("Promise", func() error { return d.log.Promise(d.founders()) }); d.oneIn(2) {
+				if promised = d.retryWhileFull("Promise", func() error { return d.log.Promise(d.initialMembers()) }); d.oneIn(2) {
 					d.stop()
 				}
 			}
@@ -52,11 +52,11 @@ func (d *drill) bootstrap() {
 }
 
 func (d *drill) enter(joins bool, stored *raft.Stored) bool {
-	return d.insist("Form", func() (err error) {
+	return d.retryWhileFull("Form", func() (err error) {
 		if joins {
 			*stored, err = d.log.Join(newCluster)
 		} else {
-			*stored, err = d.log.Form(newCluster, d.founders())
+			*stored, err = d.log.Form(newCluster, d.initialMembers())
 		}
 		return err
 	})
@@ -64,11 +64,11 @@ func (d *drill) enter(joins bool, stored *raft.Stored) bool {
 
 // checkUnformed checks that a directory of no cluster holds its identity with its promise, and nothing else.
 func (d *drill) checkUnformed(found *wal.Recovered, promised bool) {
-	kept := slices.Equal(found.Identity.Promised.Members, d.sortedFounders().Members)
+	kept := slices.Equal(found.Identity.Promised.Members, d.sortedInitialMembers().Members)
 	switch {
 	case promised && !kept:
 		violated("Promise has acknowledged the initial members, and Open returns others: %s",
-			trace.Difference(found.Identity.Promised, d.sortedFounders(), nil))
+			trace.Difference(found.Identity.Promised, d.sortedInitialMembers(), nil))
 	case found.Damaged != nil:
 		violated("Open reports damage in a directory of no cluster: %v", found.Damaged)
 	case found.Identity.Incarnation != d.options.Incarnation:

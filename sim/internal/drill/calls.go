@@ -99,7 +99,7 @@ func (d *drill) drawEntries(previous raft.Position, count int) []raft.Entry {
 }
 
 func (d *drill) drawSnapshot(at raft.Position) *raft.Snapshot {
-	snapshot := raft.Snapshot{Index: at.Index, Term: at.Term, Time: time.Duration(d.Below(1000)), Membership: d.sortedFounders(), Data: d.data(0, 1, 30, 700)}
+	snapshot := raft.Snapshot{Index: at.Index, Term: at.Term, Time: time.Duration(d.Below(1000)), Membership: d.sortedInitialMembers(), Data: d.data(0, 1, 30, 700)}
 	if d.oneIn(128) {
 		snapshot.Data = d.data(64<<10, 65<<10, 129<<10) // in one, two and three chunks
 	}
@@ -113,7 +113,7 @@ func (d *drill) append(r *raft.Record) {
 	if d.watch.series.Steps != nil {
 		d.details = fmt.Sprintf("record %d, with %s", d.sequence+1, rafttrace.DescribeRecord(r))
 	}
-	if !d.insist("Append", func() error { return d.log.Append(*r) }) {
+	if !d.retryWhileFull("Append", func() error { return d.log.Append(*r) }) {
 		return
 	}
 	if d.attempted == d.promised && d.disk.Number(identityFile) != identity {
@@ -188,7 +188,7 @@ func (d *drill) saveSnapshot(index raft.Index) {
 	if d.watch.series.Steps != nil {
 		d.details = fmt.Sprintf("at entry %d", index)
 	}
-	if !d.insist("SaveSnapshot", func() error { return d.log.SaveSnapshot(*snapshot) }) {
+	if !d.retryWhileFull("SaveSnapshot", func() error { return d.log.SaveSnapshot(*snapshot) }) {
 		return
 	}
 	d.newest = index

@@ -200,8 +200,9 @@ func (d *drill) try(name string, do func() error) outcome {
 	return result
 }
 
-// insist repeats a call while the disk is full, and reports whether it has succeeded. If not, the process has stopped.
-func (d *drill) insist(name string, do func() error) bool {
+// retryWhileFull repeats a call while the disk is full, and reports whether it has succeeded. If not, the process has
+// stopped.
+func (d *drill) retryWhileFull(name string, do func() error) bool {
 	result := d.try(name, do)
 	for result == lacksRoom && !d.oneIn(8) {
 		result = d.try(name, do)
@@ -220,8 +221,8 @@ func (d *drill) checkRefusesWork() {
 		errs = append(errs, log.Append(raft.Record{}), log.Append(raft.Record{Sequence: 1, Term: ^raft.Term(0)}),
 			log.SaveSnapshot(raft.Snapshot{Index: ^raft.Index(0)}))
 	} else {
-		_, err := log.Form(newCluster, d.founders())
-		errs = append(errs, err, log.Promise(d.founders()))
+		_, err := log.Form(newCluster, d.initialMembers())
+		errs = append(errs, err, log.Promise(d.initialMembers()))
 		if len(log.Identity().Promised.Members) == 0 {
 			_, err = log.Join(newCluster)
 			errs = append(errs, err)

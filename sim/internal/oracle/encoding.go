@@ -22,7 +22,7 @@ const encodingSample = 16
 
 // CheckEnvelopeEncoding checks the bytes of a message in the version that two members have agreed on.
 func (j *Judge) CheckEnvelopeEncoding(sent raft.Envelope, version lockfsm.Version, encoded []byte) {
-	if !j.settings.Scrutiny {
+	if !j.settings.ExpensiveChecks {
 		return
 	}
 	switch sent.Message.(type) {
@@ -73,7 +73,7 @@ func (j *Judge) checkCommandEncoding(m *process, request server.Request) {
 // not restored would otherwise show only if something reads it before it is replaced.
 func (j *Judge) CheckStateEncoding(snapshot []byte) {
 	const largest = 64 << 10 // larger ones are sampled
-	if j.encoded++; !j.settings.Scrutiny || len(snapshot) > largest && j.encoded%encodingSample != 0 {
+	if j.encoded++; !j.settings.ExpensiveChecks || len(snapshot) > largest && j.encoded%encodingSample != 0 {
 		return
 	}
 	restored, err := lockfsm.Restore(snapshot)

@@ -192,7 +192,7 @@ func (j *Judge) noteLeader(m *process) {
 // Arrives is called before a member's server is given a call.
 func (j *Judge) Arrives(member Member, id server.CallID, arrived Call) {
 	m := j.process(member)
-	if m.lastCall = id; !j.settings.Scrutiny {
+	if m.lastCall = id; !j.settings.ExpensiveChecks {
 		return
 	}
 	c := &call{
@@ -270,7 +270,7 @@ func (j *Judge) Drained(member Member, out *server.Output) {
 // Replies is called before the replies of a drain leave. It notes what may have been a reason to refuse a call.
 func (j *Judge) Replies(member Member) {
 	m := j.process(member)
-	if !j.settings.Scrutiny {
+	if !j.settings.ExpensiveChecks {
 		return
 	}
 	j.noteLoad(m)
@@ -293,7 +293,7 @@ func (j *Judge) Answers(member Member, reply server.Reply) {
 		j.checkAnswer(m, c, reply.Answer)
 		m.weight -= c.weight()
 		delete(m.calls, reply.Call)
-	} else if j.settings.Scrutiny && !slices.Contains(m.hungUp, reply.Call) {
+	} else if j.settings.ExpensiveChecks && !slices.Contains(m.hungUp, reply.Call) {
 		j.fail(Reply, "server %d answers call %d twice, or after its caller has hung up: %s", m.id, reply.Call, j.describe(reply.Answer))
 	}
 }
@@ -306,8 +306,8 @@ func (j *Judge) Replied(member Member) {
 	if m.idle && m.idleFrom == 0 {
 		m.idleFrom = m.Now()
 	}
-	if j.settings.Scrutiny {
-		j.scrutinize(m)
+	if j.settings.ExpensiveChecks {
+		j.checkReportsAndDuties(m)
 	}
 	j.checkStopping(m)
 	if status.Since != m.since && m.since != 0 && !m.output.Membership {
@@ -324,9 +324,9 @@ func (j *Judge) Replied(member Member) {
 	m.since, m.revision, m.unsettled = status.Since, revision, min(raft.Index(revision), status.Stable)+1
 }
 
-// scrutinize checks what a server reports, and that it leaves nothing undone before its next Timeout. The checks that
-// look at every call and session are spread out where there are many.
-func (j *Judge) scrutinize(m *process) {
+// checkReportsAndDuties checks what a server reports, and that it leaves nothing undone before its next Timeout. The
+// checks that look at every call and session are spread out where there are many.
+func (j *Judge) checkReportsAndDuties(m *process) {
 	j.checkCounters(m)
 	j.checkSnapshotTaken(m)
 	j.checkTransferEnds(m)

@@ -48,7 +48,7 @@ func (j *Judge) SessionDropped(c *Client) { c.session, c.Closes = nil, false }
 // SessionStepped checks a session that has taken an input and was drained.
 func (j *Judge) SessionStepped(c *Client, input session.Input, output *session.Output) {
 	j.noteLease(c, output)
-	if !j.settings.Scrutiny {
+	if !j.settings.ExpensiveChecks {
 		return
 	}
 	j.noteInput(c, input)

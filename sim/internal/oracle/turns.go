@@ -51,7 +51,7 @@ func (j *Judge) Holds(t *Turn) {
 // checkGrantTime checks in true time how long it has taken until a worker learns of a grant that it has waited for.
 func (j *Judge) checkGrantTime(t *Turn) {
 	c, leader := t.client, j.leader()
-	if !j.settings.Scrutiny || leader == nil || max(j.Monitor.ServesSince(leader), j.lastFault(c, leader), c.lastDisturbance) >= t.Since {
+	if !j.settings.ExpensiveChecks || leader == nil || max(j.Monitor.ServesSince(leader), j.lastFault(c, leader), c.lastDisturbance) >= t.Since {
 		return
 	}
 	j.hit(probe.GrantTimed)

@@ -16,8 +16,8 @@ import (
 
 // Settings are what a run has drawn and configured, as far as a promise depends on it.
 type Settings struct {
-	// Scrutiny turns on the oracles that look at each step and each answer.
-	Scrutiny bool
+	// ExpensiveChecks turns on the oracles that look at each step and each answer.
+	ExpensiveChecks bool
 
 	Server server.Config // what all members have in common
 	// LargestBudget is the most memory that a member has for the state. Server.Raft.Budget is the least.
