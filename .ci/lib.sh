@@ -33,6 +33,20 @@ chaos() {
   return "$code"
 }
 
+# build_patched DIRECTORY PATCH... builds DIRECTORY/chaos with the patches, without changing the tree.
+build_patched() {
+  local file separator=
+  echo '{"Replace": {' >"$1/overlay.json"
+  while read -r file; do
+    cp --parents "$file" "$1"
+    echo "$separator\"$tree/$file\": \"$1/$file\"" >>"$1/overlay.json"
+    separator=,
+  done < <(sed -n 's,^+++ b/,,p' "${@:2}" | sort -u)
+  echo '}}' >>"$1/overlay.json"
+  for file in "${@:2}"; do patch --silent -p1 -d "$1" <"$file"; done
+  go build -overlay "$1/overlay.json" -ldflags '-s -w' -o "$1/chaos" ./cmd/chaos
+}
+
 # build_releases puts the sources and the lockd of each release into $scratch/VERSION, and the versions into $releases.
 # If the clone lacks a release's commit, it ends the part.
 build_releases() {

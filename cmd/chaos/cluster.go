@@ -14,7 +14,6 @@ import (
 
 	"lockd/internal/harness/campaign"
 	"lockd/internal/harness/testbed"
-	"lockd/internal/product/commandline"
 	"lockd/trials"
 )
 
@@ -30,11 +29,10 @@ func clusterCommand() *cobra.Command {
 	var t trialFlags
 	general := faultTrial{trialFlags: &t}
 	command := &cobra.Command{
-		Use:   "cluster",
-		Short: "Run real lockd processes under faults, and check what their clients saw",
-		Example: `chaos cluster --duration 1m --clients 20
-chaos cluster failover`,
-		Long:              faultTrialHelp + exitCodesHelp,
+		Use:               "cluster",
+		Short:             "Run real lockd processes under faults, and check what their clients saw",
+		Example:           "chaos cluster --duration 1m --clients 20",
+		Long:              faultTrialHelp + "The subcommands are lockd's own acceptance trials: chaos help more lists them.\n\n" + exitCodesHelp,
 		Args:              cobra.NoArgs,
 		RunE:              func(command *cobra.Command, _ []string) error { return general.run(command) },
 		PersistentPreRunE: checkCounts,
@@ -44,9 +42,9 @@ chaos cluster failover`,
 	command.PersistentFlags().IntVar(&t.setup.Members, "nodes", 3, "number of members (default: 3 with a subcommand or --client, otherwise 5)")
 	command.PersistentFlags().Lookup("nodes").DefValue = "0" // keeps pflag from printing a second default
 	command.PersistentFlags().DurationVar(&t.limit, "time-limit", 20*time.Minute, "abort a subcommand after this much wall-clock time")
-	commandline.AddGroup(command, "Trials of members", t.kills(), t.failover(), t.far(), t.slow(), t.rolling(),
+	addUnlisted(command, "Trials of members", t.kills(), t.failover(), t.far(), t.slow(), t.rolling(),
 		t.replace(), t.join(), t.catchUp(), t.fullDisk(), t.power(), t.misuse(), t.rotation())
-	commandline.AddGroup(command, "Trials of clients",
+	addUnlisted(command, "Trials of clients",
 		t.queue(), t.cutoff(), t.pause(), t.cron(), t.languages(), t.rules(), t.proxies())
 	command.AddCommand(holderCommand(), cronMachineCommand(), clientGroupCommand())
 	return command
@@ -138,7 +136,7 @@ func concludeTimed(machine testbed.Starvation, violations, brokenBounds []string
 		return cmp.Or(conclude(violations, brokenBounds), err)
 	}
 	for _, bound := range brokenBounds {
-		printf("STARVED, so not judged: %s\n", bound)
+		printf("STARVED, so not checked: %s\n", bound)
 	}
 	verdict.explain("other programs starved the trial; run it on a quiet machine")
 	return exit(campaign.ExitUnknown)

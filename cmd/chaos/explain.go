@@ -35,12 +35,12 @@ type explaining struct {
 func explainCommand() *cobra.Command {
 	x := explaining{Shrinker: campaign.Shrinker{RunWorld: campaign.RunWorld, Progress: showSmaller}}
 	command := &cobra.Command{
-		Use:     "explain SEED|FILE",
+		Use:     "explain RUN|FILE",
 		Short:   "Shrink a failing run, and say in 30 lines what led to the failure",
-		Example: "chaos explain 17 --html report.html",
+		Example: "chaos explain rollbacks/14 --html report.html",
 		Long: `Shrink a failing run, and say in at most 30 lines what led to the failure.
 
-The run is that of a seed or of a schedule file; write ./17 for a file with such a name.
+` + runNameHelp + `FILE is a schedule file; write ./17 if its name is a number.
 
 The lines are the guarantee that was broken, what was found instead,
 and the events that led there. They are facts from the record of the shrunken run: no line says where the bug is. The
@@ -89,18 +89,18 @@ func (x *explaining) explain(ctx context.Context, world sim.Config, out io.Write
 		page = writeRun(x.html, "chaos explain", smallest, r)
 	}
 	if r.Verdict == sim.Pass || r.Oracle == sim.Cancelled || r.Trace == nil {
-		printUnexplained(out, r)
+		printUnexplained(out, campaign.RunName(world), r)
 		return exitWithWorst(code, page)
 	}
 	replay, written := x.saveForReplay(smallest, r, smallest.Schedule != world.Schedule)
-	fmt.Fprintf(out, "seed %d fails with %s%s\n", world.Seed, describeSize(smallest, r), origin)
+	fmt.Fprintf(out, "%s fails with %s%s\n", campaign.RunName(world), describeSize(smallest, r), origin)
 	for _, line := range report.Explain(r.Trace, explanationLines) {
 		fmt.Fprintln(out, commandline.PlainLine(line.Text))
 	}
 	if replay != "" {
 		fmt.Fprintf(out, "%-10s%s\n", "more:", replay+flagsForMore(r.Trace))
 	}
-	verdict.explain("seed %d: %s", r.Seed, r.Oracle)
+	verdict.explain("%s: %s", campaign.RunName(world), r.Oracle)
 	return exitWithWorst(code, campaign.WorstExit([]int{page, written}))
 }
 
@@ -133,13 +133,14 @@ func (x *explaining) smallestWorld(ctx context.Context, world sim.Config) (small
 	return smallest, " (" + origin + ")", nil
 }
 
-func printUnexplained(out io.Writer, r sim.Report) {
+func printUnexplained(out io.Writer, name string, r sim.Report) {
 	if r.Verdict == sim.Pass {
-		fmt.Fprintf(out, "seed %d passes: there is nothing to explain\n", r.Seed)
+		fmt.Fprintf(out, "%s passes: there is nothing to explain\n", name)
+		verdict.explain("%s", name)
 		return
 	}
 	fmt.Fprintf(out, "%s: %s\n", r.Oracle, r.Message)
-	verdict.explain("seed %d: %s", r.Seed, r.Oracle)
+	verdict.explain("%s: %s", name, r.Oracle)
 }
 
 // describeSize says how large a run is whose faults were recorded.
@@ -172,7 +173,7 @@ func (x *explaining) saveForReplay(world sim.Config, r sim.Report, shrunk bool) 
 // writeSchedule writes the schedule, and returns the name of its file and the exit code for that.
 func (x *explaining) writeSchedule(s schedule.Schedule) (name string, code int) {
 	if name = x.output; name == "" {
-		file, err := os.CreateTemp("", fmt.Sprintf("chaos-seed-%d-*.json", s.Seed))
+		file, err := os.CreateTemp("", fmt.Sprintf("chaos-%s-%d-*.json", s.Profile, s.Seed))
 		if err != nil {
 			warn("the schedule was not written: %v; name a file with --%s", err, saveScheduleFlag)
 			return "", campaign.ExitHarness

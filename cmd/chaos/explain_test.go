@@ -32,13 +32,13 @@ func TestFromAFailingCampaignToTheExplanationAndTheTimeline(t *testing.T) {
 	require.Equal(t, campaign.ExitUnsafe, code)
 	page, err := os.ReadFile("run.html")
 	require.NoError(t, err)
-	require.Contains(t, string(page), "This page draws 1 of 1 failed run.")
+	require.Contains(t, string(page), "This page draws 1 of 1 finding.")
 
-	code, explained := executeAndCapture(t, append(suggested(t, found, "--trace\n"), "--max-runs", "10")...)
+	code, explained := executeAndCapture(t, append(suggested(t, found, `1 run: .*\n.*\n`), "--max-runs", "10")...)
 	require.Equal(t, campaign.ExitUnsafe, code)
 	explained = regexp.MustCompile(`(?m)^chaos explain \[.*\n`).ReplaceAllString(explained, "") // the progress
 	require.LessOrEqual(t, strings.Count(explained, "\n"), 30)
-	require.Regexp(t, `^seed \d+ fails with .*until --max-runs 10 ended the search\)\nexpected: .+\nactual: .+`, explained)
+	require.Regexp(t, `^beyond-leases/\d+ --duration 3s fails with .*until --max-runs 10 ended the search\)\nexpected: .+\nactual: .+`, explained)
 	numbers := regexp.MustCompile(`(?m)^ +[\d.]+  (#\d+) `).FindAllStringSubmatch(explained, -1)
 	require.Greater(t, len(numbers), 3)
 
@@ -57,7 +57,8 @@ func TestFromAFailingCampaignToTheExplanationAndTheTimeline(t *testing.T) {
 func TestARunThatPassesHasNothingToExplain(t *testing.T) {
 	code, out := executeAndCapture(t, strings.Fields("explain 0x11 --profile calm --nodes 1 --clients 1 --duration 1s")...)
 	require.Equal(t, campaign.ExitPass, code)
-	require.Equal(t, "seed 17 passes: there is nothing to explain\nverdict: pass\n", out)
+	const name = "calm/17 --nodes 1 --clients 1 --duration 1s"
+	require.Equal(t, name+" passes: there is nothing to explain\nverdict: pass; "+name+"\n", out)
 }
 
 func TestWrongCallsOfExplanationsAndTracesNameTheMistake(t *testing.T) {
@@ -85,6 +86,11 @@ func TestWrongCallsOfExplanationsAndTracesNameTheMistake(t *testing.T) {
 		"cluster --schedule input --history input":      "--history would replace input",
 		"replay --seed 1 --html index.html":             "which is not a report of chaos",
 		"exhibit --html redlock":                        "chaos exhibit redlock --html redlock.html",
+		"replay calm/1 --seed 1":                        "give the seed once",
+		"replay calm/1 --profile swarm":                 "leave out --profile swarm",
+		"explain clam/1":                                "there is no file clam/1, and there is no profile",
+		"run --seed 3":                                  "use chaos replay SEED",
+		"run calm/3":                                    "use chaos replay SEED",
 		"replay 17 --seed 17":                           "give the seed once",
 	} {
 		code, out := executeAndCapture(t, strings.Fields(line)...)
@@ -128,7 +134,7 @@ func TestThePageOfACancelledCampaignNamesItsFailures(t *testing.T) {
 		}
 	})
 	cancel()
-	require.Contains(t, strings.Join(failuresPage(ctx, c, result).Paragraphs, " "), result.Failures[0].Command)
+	require.Contains(t, campaignPage(ctx, c, result).Tables[0].Rows[0], result.Failures[0].Explain)
 }
 
 func TestAPageDoesNotPassForMoreThanWasChecked(t *testing.T) {
@@ -139,8 +145,8 @@ func TestAPageDoesNotPassForMoreThanWasChecked(t *testing.T) {
 		require.NoError(t, err)
 		return string(content)
 	}
-	require.Contains(t, page("replay --seed 1 --profile calm --duration 1s --until 900 --history h"), "seed 1: stopped")
-	require.Contains(t, page("replay --seed 1 --profile calm --duration 1s --until 99999999"), "seed 1: pass")
+	require.Contains(t, page("replay --seed 1 --profile calm --duration 1s --until 900 --history h"), "calm/1 --duration 1s: stopped")
+	require.Contains(t, page("replay --seed 1 --profile calm --duration 1s --until 99999999"), "calm/1 --duration 1s: pass")
 	checked := page("check h missing")
 	require.Contains(t, checked, "missing could not be read")
 	require.Contains(t, checked, "Histories on this page: 1 of 2")

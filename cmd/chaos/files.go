@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -25,7 +24,7 @@ type resultFiles struct {
 func (f *resultFiles) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&f.json, "json", "", "write the summary to this `file`, as JSON; - is standard output")
 	flags.StringVar(&f.junit, "junit", "", "write a JUnit XML report to this `file`; - is standard output")
-	addHTMLFlag(flags, &f.html, fmt.Sprint("the first ", maxReported, " failures"))
+	addHTMLFlag(flags, &f.html, "the findings and of what was checked")
 	flags.BoolVar(&f.counters, "counters", false, "print how often each fault was injected and observed, and each probe was reached")
 }
 

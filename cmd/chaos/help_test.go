@@ -3,9 +3,11 @@ package main
 import (
 	"cmp"
 	"encoding/json"
+	"os"
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
@@ -29,13 +31,21 @@ func printed(t *testing.T, line string) (out, errors string) {
 func TestTheHelpGroupsTheCommands(t *testing.T) {
 	help, _ := printed(t, "--help")
 	require.Equal(t, map[string][]string{
-		"Commands for simulated runs":      {"exhibit", "explain", "profiles", "replay", "run", "shrink", "test"},
-		"Commands for real systems":        {"check", "cluster", "try"},
-		"Commands for developers of lockd": {"coverage", "explore", "mutants"},
-		"Other commands":                   {"help", "version"},
+		"Commands that test lockd":    {"cluster", "explain", "explore", "profiles", "replay", "run"},
+		"Commands for your program":   {"test"},
+		"Commands for your lock":      {"exhibit", "try"},
+		"Commands for your recording": {"check"},
+		"Other commands":              {"help", "version"},
 	}, reference.Groups(help))
-	help, _ = printed(t, "cluster --help")
-	require.Len(t, reference.Groups(help), 2, "each trial is in one of the two groups")
+}
+
+func TestUnlistedCommandsAreInATopic(t *testing.T) {
+	topic, _ := printed(t, "help more")
+	for _, command := range reference.Commands(rootCommand()) {
+		require.Equal(t, command.Hidden, strings.Contains(topic, command.CommandPath()+":"), command.CommandPath())
+	}
+	require.Contains(t, topic, "chaos cluster failover:")
+	require.NotContains(t, topic, "client-group")
 }
 
 func TestSwitchesArePrintedWithoutAValue(t *testing.T) {
@@ -111,7 +121,39 @@ func TestANumberIsASeedUnlessAFileHasThatName(t *testing.T) {
 	byFlag, _ := printed(t, "replay --seed 17 --duration 1s --save-schedule 18")
 	for _, line := range []string{"replay 17 --duration 1s", "replay 18"} {
 		out, _ := printed(t, line)
-		require.Equal(t, strings.Fields(byFlag)[:5], strings.Fields(out)[:5], "the seed and the hash")
+		require.Equal(t, hashIn(t, byFlag), hashIn(t, out))
+	}
+}
+
+func hashIn(t *testing.T, output string) string {
+	_, rest, found := strings.Cut(output, "hash ")
+	require.True(t, found, output)
+	return rest[:16]
+}
+
+func TestOneWordNamesARunUnlessAFileHasThatPath(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.Mkdir("calm", 0o700))
+	byFlags, _ := printed(t, "replay 17 --profile calm --duration 1s --save-schedule calm/18")
+	for _, line := range []string{"replay calm/17 --duration 1s", "replay calm/0x11 --profile calm --duration 1s", "replay calm/18"} {
+		out, _ := printed(t, line)
+		require.Equal(t, hashIn(t, byFlags), hashIn(t, out), line)
+	}
+	out, _ := printed(t, "explain calm/18")
+	require.Contains(t, out, "verdict: pass; a schedule of calm/17")
+}
+
+func TestThePrintedNameOfEachRunInTheMixMeansThatRun(t *testing.T) {
+	plan := campaign.SeedPlan{Profiles: campaign.AllProfiles, NodeCounts: "3,5", Seeds: 200, Shard: "1/1"}
+	require.NoError(t, plan.Check())
+	for seed := range plan.Seeds {
+		var named target
+		var command cobra.Command
+		named.addFlags(&command)
+		require.NoError(t, command.ParseFlags(strings.Fields(campaign.RunName(plan.WorldOf(seed)))))
+		world, err := named.worldOfArgument(&command, command.Flags().Args())
+		require.NoError(t, err)
+		require.Equal(t, plan.WorldOf(seed), world)
 	}
 }
 

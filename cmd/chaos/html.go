@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"io"
 
@@ -14,7 +13,7 @@ import (
 	"lockd/sim/objectstore"
 )
 
-// maxReported is how many failures or histories one page shows.
+// maxReported is how many histories one page shows.
 const maxReported = 5
 
 const htmlFlag = "html"
@@ -35,7 +34,7 @@ func writePage(name string, page func() *report.Page) int {
 func writeRun(name, title string, world sim.Config, r sim.Report) int {
 	return writePage(name, func() *report.Page {
 		page := newPage(title)
-		addRun(page, world, r)
+		page.Add(drawnRun(world, r))
 		return page
 	})
 }
@@ -44,9 +43,9 @@ func newPage(title string) *report.Page {
 	return &report.Page{Title: title, Footer: campaign.ThisBuild().String()}
 }
 
-// addRun adds a simulated run that has kept its trace.
-func addRun(page *report.Page, world sim.Config, r sim.Report) {
-	run := report.Run{Name: fmt.Sprint("seed ", r.Seed), Verdict: r.Verdict.String(), Log: r.Trace}
+// drawnRun returns what a page shows of a simulated run that has kept its trace.
+func drawnRun(world sim.Config, r sim.Report) report.Run {
+	run := report.Run{Name: campaign.RunName(world), Verdict: r.Verdict.String(), Log: r.Trace}
 	run.Paragraphs = []string{fmt.Sprintf("Profile %s, %s; %s, %s.", world.Profile, describeSize(world, r), counted(r.Events, "event"), counted(r.Grants, "grant"))}
 	if wasStopped(world, r) {
 		run.Verdict = "stopped by --until"
@@ -61,7 +60,7 @@ func addRun(page *report.Page, world sim.Config, r sim.Report) {
 	if r.Oracle == sim.Linearizable || r.Oracle == sim.Sweep {
 		run.Search = report.Search(&r.History)
 	}
-	page.Add(run)
+	return run
 }
 
 // withTrace returns a run that keeps what a report needs.
@@ -69,31 +68,4 @@ func withTrace(world sim.Config) sim.Config {
 	world.Record, world.History = true, world.Profile != objectstore.Profile.Name
 	world.Trace = &trace.Options{Keep: true}
 	return world
-}
-
-// failuresPage runs the first failures of a campaign again, and reports them. After a cancellation there may be no time
-// for that, and a run that stalls would stall again: those get a sentence and their command.
-func failuresPage(ctx context.Context, c *campaign.Campaign, r campaign.Result) *report.Page {
-	page := newPage("chaos run")
-	var failed []campaign.Failure
-	for _, f := range r.Failures {
-		if f.Campaign {
-			page.Paragraphs = append(page.Paragraphs, fmt.Sprintf("The campaign: %s: %s", f.Oracle, f.Message))
-		} else {
-			failed = append(failed, f)
-		}
-	}
-	page.Shares = min(len(failed), maxReported)
-	for _, f := range failed[:page.Shares] {
-		if ctx.Err() == nil && f.Oracle != string(campaign.Stalled) {
-			world := withTrace(c.WorldOf(f.Seed))
-			if again := c.Watch(ctx, runWithProgress, world); again.Oracle != sim.Cancelled {
-				addRun(page, world, again)
-				continue
-			}
-		}
-		page.Paragraphs = append(page.Paragraphs, fmt.Sprintf("Seed %d: %s: %s. To repeat it: %s", f.Seed, f.Oracle, f.Message, f.Command))
-	}
-	page.Paragraphs = append(page.Paragraphs, fmt.Sprintf("%s. This page draws %d of %s.", describeResult(r), page.Count(), counted(len(failed), "failed run")))
-	return page
 }

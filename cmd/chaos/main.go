@@ -1,9 +1,9 @@
 // Chaos runs the lock service in a deterministic simulator, one run for each seed, and checks every run with oracles.
 //
-//	chaos run --seeds 1000       runs many seeds, and prints which oracle fired in which run
-//	chaos replay 17              repeats a run, and can print its timeline
-//	chaos explain 17             shrinks a failing run, and says what led to the failure
-//	chaos shrink 17              finds the fewest faults that still make the same oracle fire
+//	chaos run --seeds 1000       runs many seeds, and groups their failures into findings
+//	chaos replay swarm/17        repeats a run, and can print its timeline
+//	chaos explain swarm/17       shrinks a failing run, and says what led to the failure
+//	chaos shrink swarm/17        finds the fewest faults that still make the same oracle fire
 //	chaos test ./...             runs Go tests so that each seed of package clienttest repeats exactly
 //	chaos try -- COMMAND         tests any lock under faults, through a small driver
 //	chaos check FILE             checks a recorded history of any lock service
@@ -43,11 +43,14 @@ func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "chaos",
 		Short: "Simulate the lock service under faults, and check every run",
-		Example: `chaos exhibit redlock     # see a lock design break, and lockd hold
-chaos run --seeds 100     # simulate 100 clusters under faults
-chaos replay 17 --trace   # repeat one of them, as a timeline`,
-		Long: `Simulate the lock service under faults, and check every run. A seed determines one run with all its faults, so
-every failure can be repeated.
+		Example: `chaos run --seeds 100       # lockd's: simulate 100 clusters
+chaos test ./...            # your program: run its Go tests from seeds
+chaos try -- ./driver       # your lock: put it through crashes and pauses
+chaos check history.jsonl   # your recording: check what the clients saw`,
+		Long: `Whose code do you want to test: lockd's, your program, your lock or your recording? There is a command for each.
+
+A profile and a seed, written as rollbacks/14, determine one simulated run with all its faults, so every failure can be
+repeated.
 
 ` + exitCodesHelp,
 		SilenceErrors: true,
@@ -59,16 +62,22 @@ every failure can be repeated.
 	root.CompletionOptions.DisableDefaultCmd = true
 	addVersion(root)
 	commandline.UseHelp(root)
-	commandline.AddGroup(root, "Commands for simulated runs",
-		runCommand(), replayCommand(), explainCommand(), shrinkCommand(), profilesCommand(), exhibitCommand(), testCommand())
-	commandline.AddGroup(root, "Commands for real systems", tryCommand(), clusterCommand(), checkCommand())
-	commandline.AddGroup(root, "Commands for developers of lockd", exploreCommand(), mutantsCommand(), coverageCommand())
+	commandline.AddGroup(root, "Commands that test lockd",
+		runCommand(), replayCommand(), explainCommand(), profilesCommand(), exploreCommand(), clusterCommand())
+	commandline.AddGroup(root, "Commands for your program", testCommand())
+	commandline.AddGroup(root, "Commands for your lock", tryCommand(), exhibitCommand())
+	commandline.AddGroup(root, "Commands for your recording", checkCommand())
+	addUnlisted(root, "Commands for developers of lockd", shrinkCommand(), mutantsCommand(), coverageCommand())
+	root.AddCommand(unlistedTopic(root))
 	commandline.RefuseUnknownHelpTopics(root, fmt.Errorf)
 	addProgressAndVerdicts(root)
 	return root
 }
 
-func explainFlag(_ *cobra.Command, err error) error {
+func explainFlag(command *cobra.Command, err error) error {
+	if unknown, is := errors.AsType[*pflag.NotExistError](err); is && unknown.GetSpecifiedName() == "seed" && command.Name() == "run" {
+		return fmt.Errorf("%w; %s", err, oneRunHint)
+	}
 	if invalid, is := errors.AsType[*pflag.InvalidValueError](err); is && invalid.GetFlag().Value.Type() == "duration" {
 		if advice := commandline.InHours(invalid.GetValue()); advice != nil {
 			return fmt.Errorf("--%s %s: %w", invalid.GetFlag().Name, invalid.GetValue(), advice)

@@ -34,13 +34,13 @@ type replayFlags struct {
 func replayCommand() *cobra.Command {
 	var p replayFlags
 	command := &cobra.Command{
-		Use:   "replay [SEED|FILE]",
+		Use:   "replay [RUN|FILE]",
 		Short: "Run one seed or schedule file again, and print what happens",
-		Example: `chaos replay 17 --trace
+		Example: `chaos replay rollbacks/14 --trace
 chaos replay schedule.json --html report.html`,
 		Long: `Run one seed or schedule file again, and print what happens.
 
-A schedule file (docs/chaos/schedules.md) lists all faults of a run, so it can't be combined with the flags that describe a
+` + runNameHelp + `A schedule file (docs/chaos/schedules.md) lists all faults of a run, so it can't be combined with the flags that describe a
 run. If it names an oracle, the replay reports whether that oracle still fires. The exit code is that of the run.
 
 ` + exitCodesHelp,
@@ -130,14 +130,16 @@ func runWithProgress(world sim.Config) sim.Report {
 	return campaign.RunWorld(world)
 }
 
-// explainVerdict names the oracle that fired, or says why exit code 0 is not a pass.
+// explainVerdict names the run and the oracle that fired, or says why exit code 0 is not a pass.
 func (p *replayFlags) explainVerdict(world sim.Config, r sim.Report) {
+	name := campaign.RunName(world)
+	verdict.explain("%s", name)
 	switch {
 	case r.Verdict != sim.Pass:
-		verdict.explain("seed %d: %s", r.Seed, r.Oracle)
+		verdict.explain("%s: %s", name, r.Oracle)
 	case wasStopped(world, r):
 		verdict.success = "stopped"
-		verdict.explain("no oracle fired in %s", counted(r.Events, "event"))
+		verdict.explain("%s: no oracle fired in %s", name, counted(r.Events, "event"))
 	case lacksGrants(world, r):
 		verdict.success = nothingGranted
 	}
@@ -171,7 +173,7 @@ func printRun(out io.Writer, world sim.Config, r sim.Report) {
 	if r.Verdict == sim.Pass && lacksGrants(world, r) {
 		result = nothingGranted
 	}
-	fmt.Fprintf(out, "seed %d: %v, hash %016x, %d events, %d grants, %v simulated\n", r.Seed, result, r.Hash, r.Events, r.Grants, r.Simulated)
+	fmt.Fprintf(out, "%s: %v, hash %016x, %d events, %d grants, %v simulated\n", campaign.RunName(world), result, r.Hash, r.Events, r.Grants, r.Simulated)
 	for f, count := range r.Faults {
 		if count.Injected > 0 {
 			fmt.Fprintf(out, "    %v: injected %d, observed %d\n", schedule.Fault(f), count.Injected, count.Observed)

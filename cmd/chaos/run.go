@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -27,8 +26,9 @@ func runCommand() *cobra.Command {
 chaos run --profile all --seeds 1000 --shard 1/2 --junit junit.xml`,
 		Long: `Run many seeds, and check each run.
 
-First the oracles are tested on histories that are known to be right or wrong. Each failure is printed with the oracle
-that fired, the reason, and the command that replays the run.
+First the oracles are tested on histories that are known to be right or wrong. Failures in which one oracle fired at
+one location in the code are a finding. Its first run is printed at once. At the end each finding is printed with the
+number of its runs, and the command that explains the shortest one.
 
 One seed in twenty is run twice, on another thread, and must give the same hash. If a profile has fifty runs or more, a
 fault that was injected twenty times and never made a difference is a failure too.
@@ -37,7 +37,7 @@ With --ledger, the command runs seeds that the file does not have yet, and adds 
 (docs/chaos/ledger.md).
 
 ` + exitCodesHelp,
-		Args: cobra.NoArgs,
+		Args: refuseRunName,
 		RunE: func(command *cobra.Command, _ []string) error {
 			if err := c.Check(); err != nil {
 				return err
@@ -64,13 +64,23 @@ With --ledger, the command runs seeds that the file does not have yet, and adds 
 	addSeedPlanFlags(flags, &c.SeedPlan)
 	addJobsFlag(flags, &c.Jobs, "maximum number of parallel runs; reduced if processors or memory are short")
 	flags.BoolVar(&c.Twice, "twice", false, "run every seed twice and compare the hashes, instead of one seed in twenty")
-	flags.BoolVar(&c.StopAtFailure, "stop", false, "start no more runs after the first failure")
+	flags.BoolVar(&c.StopAtFailure, "stop", false, "end with the first seed that fails")
 	flags.DurationVar(&c.CPULimit, "cpu", 0, "start no more runs after this much CPU time; 0 means no limit")
 	flags.DurationVar(&c.TimeLimit, "time-limit", 0, "start no more runs after this much wall-clock time; 0 means no limit")
 	addWatchdogFlag(flags, &c.Watchdog)
 	flags.StringVar(&ledger, "ledger", "", "run only seeds that this `file` does not have yet, and record them and their failures in it")
 	files.addFlags(flags)
 	return command
+}
+
+const oneRunHint = "for one run, use chaos replay SEED or chaos replay PROFILE/SEED; chaos run takes --seeds COUNT and --from SEED"
+
+// refuseRunName is cobra.NoArgs, with a hint for an argument that names a run.
+func refuseRunName(command *cobra.Command, arguments []string) error {
+	if len(arguments) > 0 && runPattern.MatchString(arguments[0]) {
+		return fmt.Errorf("unexpected argument %s; %s", arguments[0], oneRunHint)
+	}
+	return cobra.NoArgs(command, arguments)
 }
 
 func addSeedPlanFlags(flags *pflag.FlagSet, p *campaign.SeedPlan) {
@@ -89,8 +99,10 @@ func runCampaign(ctx context.Context, c *campaign.Campaign, files resultFiles, o
 	checkReports(files.json, files.junit, files.html)
 	began, out := time.Now(), messagesBeside(out, files.json, files.junit, files.html)
 	meter.Set("0 of %s", counted(c.Count(), "seed"))
+	seen := map[string]bool{}
 	result := c.Run(ctx, func(t *campaign.Tally, failed *campaign.Failure) {
-		if failed != nil {
+		if failed != nil && !seen[failed.Signature()] {
+			seen[failed.Signature()] = true
 			printFailure(out, *failed)
 		}
 		meter.Set("%s", campaignStatus(c, t, time.Since(began), campaign.ProcessorTime()))
@@ -99,10 +111,9 @@ func runCampaign(ctx context.Context, c *campaign.Campaign, files resultFiles, o
 	if files.counters {
 		printCounters(out, result)
 	}
-	for _, f := range result.Failures {
-		if f.Campaign { // the others were printed when they happened
-			printFailure(out, f)
-		}
+	printFindings(out, campaign.Findings(result.Failures))
+	for _, f := range failuresOf(result, wholeCampaign) {
+		printFailure(out, f)
 	}
 	printResult(out, result)
 	verdict.explain("%s", describeResult(result))
@@ -111,21 +122,5 @@ func runCampaign(ctx context.Context, c *campaign.Campaign, files resultFiles, o
 		reportSkipped(out, c.Ledger.NotRepeated())
 	}
 	// The page repeats runs, which takes time and memory: all else is out before that.
-	return exitWithWorst(code, writePage(files.html, func() *report.Page { return failuresPage(ctx, c, result) }))
-}
-
-// printFailure prints what broke, and the commands that show it again.
-func printFailure(out io.Writer, f campaign.Failure) {
-	fmt.Fprintf(out, "%s: %s: %s\n    %s\n", subjectOf(f), f.Oracle, f.Message, f.Command)
-	if f.World != "" && f.Code != campaign.ExitNondeterministic {
-		fmt.Fprintf(out, "    go run ./cmd/chaos explain %s\n", strings.TrimPrefix(f.World, "--seed "))
-	}
-	fmt.Fprintf(out, "    with %v\n", campaign.ThisBuild())
-}
-
-func subjectOf(f campaign.Failure) string {
-	if f.Campaign {
-		return "the campaign"
-	}
-	return fmt.Sprintf("seed %d", f.Seed)
+	return exitWithWorst(code, writePage(files.html, func() *report.Page { return campaignPage(ctx, c, result) }))
 }

@@ -4,12 +4,14 @@ import (
 	"encoding/xml"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"lockd/internal/harness/campaign"
 )
 
-// The JUnit file has one suite: a case for the runs of each profile that passed, and one for each failure. So a
-// dashboard counts dozens of cases, and not millions.
+// The JUnit file has one suite, with a case for each profile and two for the campaign as a whole. The cases and their
+// names depend only on --profile, not on the seeds or the outcome, so that CI can follow them from commit to commit.
 
 type suite struct {
 	XMLName    xml.Name        `xml:"testsuite"`
@@ -30,6 +32,7 @@ type testCase struct {
 	Failure *junitProblem `xml:"failure"`
 	Error   *junitProblem `xml:"error"` // the outcome is unknown, or the simulator failed
 	Skipped *junitSkip    `xml:"skipped"`
+	Output  string        `xml:"system-out,omitempty"`
 }
 
 type junitProperty struct {
@@ -49,17 +52,11 @@ type junitProblem struct {
 
 func writeJUnit(r campaign.Result, out io.Writer) error {
 	s := suite{Name: "chaos run", Time: fmt.Sprintf("%.3f", r.Wall.Seconds()), Output: r.Campaign.Command()}
-	for _, p := range r.Profiles {
-		name := fmt.Sprintf("%d of %d seeds from %d to %d passed", p.Passed, p.Seeds, p.First, p.Last)
-		s.Cases = append(s.Cases, testCase{Class: "chaos." + p.Name, Name: name})
+	for _, profile := range r.Campaign.ProfileNames() {
+		s.add(profileCase(r, profile))
 	}
-	for _, f := range r.Failures {
-		s.add(f)
-	}
-	if r.NotRun > 0 {
-		s.Cases = append(s.Cases, testCase{Class: "chaos.campaign", Name: "seeds not run", Skipped: &junitSkip{notRun(r)}})
-		s.Skipped++
-	}
+	s.add(campaignCase(r))
+	s.add(completionCase(r))
 	build := campaign.ThisBuild()
 	s.Properties = []junitProperty{{"commit", build.Commit}, {"go_version", build.GoVersion}, {"not_run", fmt.Sprint(r.NotRun)}}
 	s.Tests = len(s.Cases)
@@ -75,18 +72,61 @@ func writeJUnit(r campaign.Result, out io.Writer) error {
 	return err
 }
 
-func (s *suite) add(f campaign.Failure) {
-	c := testCase{Class: "chaos." + f.Profile, Name: fmt.Sprintf("seed %d", f.Seed)}
-	if f.Campaign {
-		c = testCase{Class: "chaos.campaign", Name: f.Message}
-	}
-	what := &junitProblem{Type: f.Oracle, Message: f.Message, Text: f.Command}
-	if f.Code == campaign.ExitUnknown || f.Code == campaign.ExitHarness {
-		c.Error = what
-		s.Errors++
-	} else {
-		c.Failure = what
+func (s *suite) add(c testCase) {
+	switch {
+	case c.Failure != nil:
 		s.Failures++
+	case c.Error != nil:
+		s.Errors++
+	case c.Skipped != nil:
+		s.Skipped++
 	}
 	s.Cases = append(s.Cases, c)
+}
+
+func profileCase(r campaign.Result, profile string) testCase {
+	c := testCase{Class: "chaos." + profile, Name: "every run passes"}
+	i := slices.IndexFunc(r.Profiles, func(p *campaign.ProfileTally) bool { return p.Name == profile })
+	if i < 0 {
+		c.Skipped = &junitSkip{"no seed of this profile was run"}
+		return c
+	}
+	p := r.Profiles[i]
+	c.Output = fmt.Sprintf("%d of %s from %d to %d passed", p.Passed, counted(p.Seeds, "seed"), p.First, p.Last)
+	if findings := campaign.Findings(failuresOf(r, profile)); len(findings) > 0 {
+		var text strings.Builder
+		printFindings(&text, findings)
+		c.fail(findings[0].Shortest, text.String())
+	}
+	return c
+}
+
+func campaignCase(r campaign.Result) testCase {
+	c := testCase{Class: "chaos.campaign", Name: "the campaign is conclusive"}
+	if failures := failuresOf(r, wholeCampaign); len(failures) > 0 {
+		var text strings.Builder
+		for _, f := range failures {
+			printFailure(&text, f)
+		}
+		c.fail(failures[0], text.String())
+	}
+	return c
+}
+
+func completionCase(r campaign.Result) testCase {
+	c := testCase{Class: "chaos.campaign", Name: "every seed is run"}
+	if r.NotRun > 0 {
+		c.Skipped = &junitSkip{notRun(r)}
+	}
+	return c
+}
+
+// fail marks the case with the worst of its failures. The text describes all of them.
+func (c *testCase) fail(worst campaign.Failure, text string) {
+	problem := &junitProblem{Type: worst.Oracle, Message: worst.Message, Text: strings.TrimSpace(text)}
+	if worst.Code == campaign.ExitUnknown || worst.Code == campaign.ExitHarness {
+		c.Error = problem
+	} else {
+		c.Failure = problem
+	}
 }

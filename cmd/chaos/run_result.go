@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -45,9 +46,13 @@ func printCounters(out io.Writer, r campaign.Result) {
 // describeResult is the text beside the verdict. It names the first of the worst failures.
 func describeResult(r campaign.Result) string {
 	parts := []string{fmt.Sprintf("%d of %s passed", r.Passed, counted(r.Seeds, "seed"))}
+	parts = append(parts, "profile "+strings.TrimSuffix(r.Campaign.Profiles, ","))
+	if findings := campaign.Findings(r.Failures); len(findings) > 0 {
+		parts = append(parts, counted(len(findings), "finding"))
+	}
 	code := r.ExitCode()
 	if i := slices.IndexFunc(r.Failures, func(f campaign.Failure) bool { return f.Code == code }); i >= 0 {
-		parts = append(parts, subjectOf(r.Failures[i])+": "+r.Failures[i].Oracle)
+		parts = append(parts, cmp.Or(r.Failures[i].Run, "the campaign")+": "+r.Failures[i].Oracle)
 	}
 	if r.NotRun > 0 {
 		parts = append(parts, notRun(r))

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/evidence"
 	"lockd/schedule"
 	"lockd/sim"
 )
@@ -57,8 +58,7 @@ func TestSummary(t *testing.T) {
 	require.Regexp(t, `calm +1 +1 +4`, text)
 }
 
-// Dashboards see a case for each profile and one for each failure. A run of which nothing is known is an error, and
-// no failure.
+// Dashboards see a case for each profile. A run of which nothing is known is an error, and no failure.
 func TestJUnit(t *testing.T) {
 	result := runFake(t, 6, func(c sim.Config) sim.Report {
 		switch c.Seed {
@@ -69,17 +69,68 @@ func TestJUnit(t *testing.T) {
 		}
 		return sim.Report{Verdict: sim.Pass}
 	})
-	var content bytes.Buffer
-	require.NoError(t, writeJUnit(result, &content))
-	var s suite
-	require.NoError(t, xml.Unmarshal(content.Bytes(), &s))
+	s := junitOf(t, result)
 	require.Equal(t, []int{4, 1, 1}, []int{s.Tests, s.Failures, s.Errors})
-	require.Equal(t, "2 of 3 seeds from 0 to 4 passed", s.Cases[0].Name)
-	require.Equal(t, "chaos.default", s.Cases[2].Class)
-	require.Equal(t, "seed 2", s.Cases[2].Name)
-	require.Equal(t, `"a" < b`, s.Cases[2].Failure.Message)
-	require.Contains(t, s.Cases[2].Failure.Text, "replay --seed 2")
-	require.NotNil(t, s.Cases[3].Error)
+	require.NotNil(t, s.Cases[0].Error)
+	require.Equal(t, "chaos.default", s.Cases[1].Class)
+	require.Equal(t, "2 of 3 seeds from 0 to 4 passed", s.Cases[1].Output)
+	require.Equal(t, `"a" < b`, s.Cases[1].Failure.Message)
+	require.Contains(t, s.Cases[1].Failure.Text, "explain default/2")
+}
+
+func junitOf(t *testing.T, r campaign.Result) (s suite) {
+	var content bytes.Buffer
+	require.NoError(t, writeJUnit(r, &content))
+	require.NoError(t, xml.Unmarshal(content.Bytes(), &s))
+	return s
+}
+
+func TestJUnitNamesDependOnNeitherSeedsNorOutcome(t *testing.T) {
+	names := func(from uint64, v sim.Verdict, limit time.Duration) (names []string) {
+		c := fakeCampaign(t, 4, func(sim.Config) sim.Report { return sim.Report{Verdict: v} })
+		c.Profiles, c.From, c.TimeLimit = campaign.AllProfiles, from, limit
+		require.NoError(t, c.Check())
+		for _, one := range junitOf(t, c.Run(t.Context(), func(*campaign.Tally, *campaign.Failure) {})).Cases {
+			names = append(names, one.Class+" "+one.Name)
+		}
+		return names
+	}
+	require.Equal(t, names(1, sim.Pass, 0), names(1000, sim.Unsafe, 0))
+	require.Equal(t, names(1, sim.Pass, 0), names(1, sim.Pass, time.Nanosecond))
+}
+
+func TestAFindingIsPrintedOnceWithItsShortestRun(t *testing.T) {
+	c := fakeCampaign(t, 10, func(c sim.Config) sim.Report {
+		return sim.Report{Verdict: sim.Unsafe, Oracle: sim.Belief, Message: "two believe", Simulated: time.Duration(10-c.Seed) * time.Second}
+	})
+	var out bytes.Buffer
+	require.Error(t, runCampaign(t.Context(), c, resultFiles{}, &out))
+	require.Regexp(t, `^seed 0: belief: two believe
+.* replay default/0 --trace
+.*
+
+finding 1 of 1: belief
+    10 runs; the shortest is calm/9, which ends after 1s
+    two believe
+.* explain calm/9
+`, out.String())
+}
+
+func TestThePageClaimsOnlyWhatWasCounted(t *testing.T) {
+	result := runFake(t, 3, func(sim.Config) sim.Report {
+		r := sim.Report{Verdict: sim.Pass, Probes: []sim.Probe{{Name: "a vote is split"}}}
+		r.Faults[schedule.Loss], r.Faults[schedule.Split] = sim.Count{Injected: 5, Observed: 4}, sim.Count{Injected: 1}
+		r.Evidence.Checks = []evidence.Check{
+			{Oracle: "reply", Promise: "true", Subject: "answers", Count: 2}, {Oracle: "seat", Promise: "own", Subject: "grants"},
+		}
+		return r
+	})
+	require.Equal(t, [][]string{{"reply", "true", "0", "6", "answers"}}, promisesTable(result).Rows)
+	require.Equal(t, [][]string{{"loss", "15", "12"}}, faultsTable(result).Rows)
+	require.Contains(t, discoveriesTable(result).Note, "Run 1 of 3 was the last")
+	require.Subset(t, gapsTable(result).Rows, [][]string{
+		{"promise", "seat counted no grants: own"}, {"fault", "split was injected 3 times, and never observed"}, {"probe", "a vote is split"},
+	})
 }
 
 func TestOneIsNotMany(t *testing.T) {

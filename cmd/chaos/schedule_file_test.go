@@ -12,7 +12,7 @@ import (
 )
 
 func fileWorld(name string) (sim.Config, error) {
-	return new(target).world(replayCommand(), []string{name})
+	return new(target).worldOfFile(replayCommand(), name)
 }
 
 func TestReplayOfAnEditedSchedule(t *testing.T) {

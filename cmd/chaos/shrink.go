@@ -27,12 +27,12 @@ type shrinking struct {
 func shrinkCommand() *cobra.Command {
 	s := shrinking{Shrinker: campaign.Shrinker{RunWorld: campaign.RunWorld, Progress: showSmaller}}
 	command := &cobra.Command{
-		Use:     "shrink [SEED|FILE]",
+		Use:     "shrink [RUN|FILE]",
 		Short:   "Find the fewest faults with which a run still fails",
-		Example: "chaos shrink 17 --save-schedule schedule.json",
+		Example: "chaos shrink rollbacks/14 --save-schedule schedule.json",
 		Long: `Find the fewest faults with which a run still fails, and write them to a schedule file, for replay.
 
-The run is that of a seed or of a schedule file. First its faults are recorded and replayed, and the same oracle has to
+` + runNameHelp + `First the faults of the run are recorded and replayed, and the same oracle has to
 fire. Then faults, spans of time, servers, clients and their operations are removed for as long as that oracle fires.
 The result is replayed once more. Most failures take less than a second, and one that needs a coincidence a minute or
 two. If --max-runs or --cpu ends the search, the smallest schedule so far is written.
@@ -75,10 +75,12 @@ func (s *shrinking) shrink(ctx context.Context, world sim.Config, out io.Writer)
 	out = messagesBeside(out, s.output, s.json)
 	checkReports(s.output, s.json)
 	meter.Set("recording the faults of the run, and replaying them")
+	name := campaign.RunName(world)
+	verdict.explain("%s", name)
 	shrunk, err := s.Shrink(ctx, world)
 	if errors.Is(err, campaign.ErrPasses) {
-		fmt.Fprintf(out, "seed %d passes: there is nothing to shrink\n", world.Seed)
-		verdict.explain("the run passes")
+		fmt.Fprintf(out, "%s passes: there is nothing to shrink\n", name)
+		verdict.explain("%s passes", name)
 		return exit(campaign.ExitUnknown)
 	}
 	if again, is := errors.AsType[*campaign.NotReproducedError](err); is {
@@ -89,7 +91,7 @@ func (s *shrinking) shrink(ctx context.Context, world sim.Config, out io.Writer)
 		return harnessError{err}
 	}
 	if shrunk.Oracle == "" && shrunk.Interrupted != nil {
-		fmt.Fprintf(out, "cancelled before seed %d had failed: there is no schedule to write\n", world.Seed)
+		fmt.Fprintf(out, "cancelled before %s had failed: there is no schedule to write\n", name)
 		return exit(campaign.ExitUnknown)
 	}
 	s.printShrunk(out, shrunk)
@@ -97,7 +99,7 @@ func (s *shrinking) shrink(ctx context.Context, world sim.Config, out io.Writer)
 		printCoincidence(out, world, shrunk)
 	}
 	verdict.success = "shrunk"
-	verdict.explain("%s fires with %s", shrunk.Oracle, counted(shrunk.After, "fault"))
+	verdict.explain("%s: %s fires with %s", name, shrunk.Oracle, counted(shrunk.After, "fault"))
 	code := s.write(shrunk, out)
 	if r := shrunk.Interrupted; r != nil {
 		return exitWithWorst(code, campaign.ExitOfVerdict(r.Verdict))
@@ -117,7 +119,7 @@ func printNotReproduced(out io.Writer, e *campaign.NotReproducedError) {
 // printShrunk prints what came of the search, and which limit ended it if there was one.
 func (s *shrinking) printShrunk(out io.Writer, r campaign.Shrunk) {
 	if last := r.Interrupted; last != nil && last.Oracle == campaign.Stalled {
-		fmt.Fprintf(out, "seed %d: %s: %s\n", last.Seed, last.Oracle, last.Message)
+		fmt.Fprintf(out, "%s: %s\n", last.Oracle, last.Message)
 	}
 	if r.Oracle == string(campaign.Stalled) {
 		fmt.Fprintf(out, "a run that does not terminate can't be shrunk: the schedule has the %s injected until then\n", counted(r.After, "fault"))

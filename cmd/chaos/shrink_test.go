@@ -102,7 +102,7 @@ func TestShrinkWritesNothingThatDoesNotFail(t *testing.T) {
 	folder := t.TempDir()
 	out, err := shrinkWorld(t, folder, campaign.Shrinker{MaxRuns: 10, RunWorld: func(sim.Config) sim.Report { return sim.Report{Verdict: sim.Pass} }})
 	require.Equal(t, exit(campaign.ExitUnknown), err)
-	require.Contains(t, out, "seed 5 passes")
+	require.Regexp(t, `^\w+/5 .*passes`, out)
 	out, err = shrinkWorld(t, folder, campaign.Shrinker{MaxRuns: 10, RunWorld: func(c sim.Config) sim.Report {
 		if c.Schedule != nil {
 			return sim.Report{Verdict: sim.Pass}

@@ -51,7 +51,7 @@ func (l *lastLine) text(code int) string {
 }
 
 // addProgressAndVerdicts makes all commands below parent show their progress and end with a verdict. It leaves out
-// those that are in no group of the help: version, and the hidden ones, whose output other processes parse.
+// those that are in no group of the help: version, and the internal ones, whose output other processes parse.
 func addProgressAndVerdicts(parent *cobra.Command) {
 	for _, command := range parent.Commands() {
 		if run := command.RunE; run != nil && command.GroupID != "" {

@@ -27,11 +27,11 @@ func TestCommandsEndWithTheirVerdict(t *testing.T) {
 	require.NoError(t, os.WriteFile(history, []byte(twoGrants), 0o600))
 	const small = " --duration 2s --nodes 3"
 	for line, want := range map[string]string{
-		"run --seeds 2 --counters" + small:        "verdict: pass; 2 of 2 seeds passed$",
+		"run --seeds 2 --counters" + small:        "verdict: pass; 2 of 2 seeds passed; profile [a-z]+$",
 		"run --time-limit 1ns":                    `verdict: inconclusive \(exit code 4\); .*not-vacuous; 100 of 100 seeds not run`,
-		"replay --seed 2" + small:                 "verdict: pass$",
+		"replay --seed 2" + small:                 "verdict: pass; [a-z]+/2 ",
 		"replay --seed 2 --until 50" + small:      "verdict: stopped; ",
-		"shrink --seed 2 -o " + history + small:   `verdict: inconclusive \(exit code 4\); the run passes`,
+		"shrink --seed 2 -o " + history + small:   `verdict: inconclusive \(exit code 4\); [a-z]+/2 .*passes`,
 		"check " + history:                        `verdict: fail \(exit code 1\)$`,
 		"check " + history + " " + history + ".2": "verdict: fail .*; 0 of 2 histories passed",
 		"explore --depth 2":                       "verdict: pass; every state of up to 2 actions was checked",

@@ -52,19 +52,16 @@ func addJobsFlag(flags *pflag.FlagSet, jobs *int, usage string) {
 // saveScheduleFlag names the file that a command writes a schedule to.
 const saveScheduleFlag = "save-schedule"
 
-// world returns the configuration of the run that the flags or the file describe. A file describes the whole run, so
-// none of these flags may be given with it. Only --oracle may, which changes no run.
-func (t *target) world(command *cobra.Command, files []string) (sim.Config, error) {
-	if len(files) == 0 {
-		return t.World(t.seed)
-	}
+// worldOfFile returns the configuration of the run in a schedule file. The file describes the whole run, so none of the
+// flags for that may be given with it. Only --oracle may, which changes no run.
+func (t *target) worldOfFile(command *cobra.Command, file string) (sim.Config, error) {
 	for _, name := range []string{"seed", "profile", "nodes", "clients", "duration"} {
 		if command.Flags().Changed(name) {
 			return sim.Config{}, fmt.Errorf("--%s can't be combined with a schedule file; edit the file instead", name)
 		}
 	}
 	var err error
-	if t.file, err = readSchedule(files[0]); err != nil {
+	if t.file, err = readSchedule(file); err != nil {
 		return sim.Config{}, err
 	}
 	world, err := t.file.world()
@@ -75,32 +72,62 @@ func (t *target) world(command *cobra.Command, files []string) (sim.Config, erro
 	return world, campaign.CheckWorld(world)
 }
 
-var seedPattern = regexp.MustCompile(`^([0-9]+|0[xX][0-9a-fA-F]+)$`)
+// runNameHelp is for the commands that take a run.
+const runNameHelp = `RUN is a profile and a seed, as in rollbacks/14, unless a file has that path. A bare seed has the profile of --profile.
 
-// worldOfArgument takes an argument that is a number for a seed. A file with such a name is given as ./17.
+`
+
+// runPattern matches a seed, which may follow a profile.
+var runPattern = regexp.MustCompile(`^(?:([a-z][a-z-]*)/)?([0-9]+|0[xX][0-9a-fA-F]+)$`)
+
+// worldOfArgument returns the run that an argument names: PROFILE/SEED unless there is such a file, a bare seed, or
+// else a schedule file. A file whose name is a number is given as ./17.
 func (t *target) worldOfArgument(command *cobra.Command, arguments []string) (sim.Config, error) {
-	switch given := command.Flags().Changed("seed"); {
-	case len(arguments) == 0 && !given:
-		return sim.Config{}, fmt.Errorf("%s needs a seed, or a schedule file", command.Name())
-	case len(arguments) == 0 || !seedPattern.MatchString(arguments[0]):
-		return t.world(command, arguments)
-	case given:
+	if len(arguments) == 0 {
+		if !command.Flags().Changed("seed") {
+			return sim.Config{}, fmt.Errorf("%s needs a seed, a run such as rollbacks/14, or a schedule file", command.Name())
+		}
+		return t.World(t.seed)
+	}
+	match := runPattern.FindStringSubmatch(arguments[0])
+	if match == nil || match[1] != "" && isFile(arguments[0]) {
+		return t.worldOfFile(command, arguments[0])
+	}
+	return t.worldOfName(command.Flags(), match[1], match[2])
+}
+
+// worldOfName returns the run with the given seed. The profile is empty if the argument was a bare seed.
+func (t *target) worldOfName(flags *pflag.FlagSet, profile, number string) (sim.Config, error) {
+	if flags.Changed("seed") {
 		return sim.Config{}, errors.New("give the seed once: as the argument, or with --seed")
 	}
-	seed, err := strconv.ParseUint(arguments[0], 0, 64) // as --seed reads it
+	seed, err := strconv.ParseUint(number, 0, 64) // as --seed reads it
 	if err != nil {
-		return sim.Config{}, fmt.Errorf("%s is no seed: %w", arguments[0], errors.Unwrap(err))
+		return sim.Config{}, fmt.Errorf("%s is no seed: %w", number, errors.Unwrap(err))
 	}
+	if profile == "" {
+		return t.World(seed)
+	}
+	if _, err := campaign.ProfileNamed(profile); err != nil && profile != campaign.AllProfiles {
+		return sim.Config{}, fmt.Errorf("there is no file %s/%s, and %w", profile, number, err)
+	}
+	if flags.Changed("profile") && t.Profile != profile {
+		return sim.Config{}, fmt.Errorf("%s/%s names its profile: leave out --profile %s", profile, number, t.Profile)
+	}
+	t.Profile = profile
 	return t.World(seed)
 }
 
 // worldOfFileOrSeed is worldOfArgument for commands whose released versions took every argument for a file. A number
 // still means the file with that name if there is one.
 func (t *target) worldOfFileOrSeed(command *cobra.Command, arguments []string) (sim.Config, error) {
-	if len(arguments) > 0 {
-		if found, err := os.Stat(arguments[0]); err == nil && !found.IsDir() {
-			return t.world(command, arguments)
-		}
+	if len(arguments) > 0 && isFile(arguments[0]) {
+		return t.worldOfFile(command, arguments[0])
 	}
 	return t.worldOfArgument(command, arguments)
+}
+
+func isFile(name string) bool {
+	found, err := os.Stat(name)
+	return err == nil && !found.IsDir()
 }

@@ -45,7 +45,7 @@ outputs:
     description: The path of the report in JUnit's format.
     value: ${{ steps.run.outputs.junit }}
   report:
-    description: The path of the HTML report of the first failures. If there are any, it is also uploaded as an artifact.
+    description: The path of the HTML report of the findings and of what was checked. After a failure it is also uploaded as an artifact.
     value: ${{ steps.run.outputs.report }}
 
 runs:

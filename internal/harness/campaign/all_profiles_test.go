@@ -64,7 +64,7 @@ func TestASeedOfTheMixIsTheSameRunByItself(t *testing.T) {
 		world, err := options.World(seed)
 		require.NoError(t, err)
 		require.Equal(t, p.WorldOf(seed), world)
-		require.Contains(t, ReplayCommand(world), "--profile "+mixedProfile(seed)+" ")
+		require.Contains(t, ReplayCommand(world), "replay "+mixedProfile(seed)+"/")
 	}
 }
 

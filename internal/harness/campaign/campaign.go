@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"runtime"
 	"sync"
 	"time"
@@ -23,7 +24,7 @@ type Campaign struct {
 	Ledger *Ledger // chooses the seeds and records them; nil: there is none
 
 	RunWorld  func(sim.Config) sim.Report
-	Calibrate func() error // tests the judges
+	Calibrate func() error // tests the oracles
 
 	began time.Time
 }
@@ -31,17 +32,21 @@ type Campaign struct {
 // outcome is the result of one world. With twice it was run again, and differs tells whether the second run was another
 // one.
 type outcome struct {
-	world   sim.Config
-	report  sim.Report
-	twice   bool
-	differs bool
+	position uint64 // among the seeds of the campaign, from 0
+	world    sim.Config
+	report   sim.Report
+	twice    bool
+	differs  bool
 }
 
 func (o outcome) failed() bool { return o.report.Verdict != sim.Pass || o.differs }
 
-// Run tests the judges, runs the worlds, and judges the campaign as a whole. It calls observe after each world, with
+// Run tests the oracles, runs the worlds, and judges the campaign as a whole. It calls observe after each world, with
 // the tally so far and with the world's failure, or nil. When ctx ends, the worlds that are under way count as not run,
 // and the campaign does not pass.
+//
+// Runs are counted in the order of their seeds, so the result does not depend on Jobs. For the same reason, with
+// StopAtFailure the runs after the first failure count as not run, even if they had begun.
 func (c *Campaign) Run(ctx context.Context, observe func(*Tally, *Failure)) Result {
 	c.began = time.Now()
 	t := newTally()
@@ -49,7 +54,10 @@ func (c *Campaign) Run(ctx context.Context, observe func(*Tally, *Failure)) Resu
 	defer stop(nil)
 	var unfinished []uint64
 	if t.calibrate(c) {
-		for o := range c.outcomes(ctx, c.seeds(seeding, stop), stop) {
+		for o := range inOrder(c.outcomes(ctx, c.seeds(seeding, stop), stop)) {
+			if c.StopAtFailure && len(t.Failures) > 0 {
+				continue
+			}
 			if o.report.Oracle == sim.Cancelled {
 				unfinished = append(unfinished, o.world.Seed)
 				continue
@@ -77,13 +85,14 @@ func (c *Campaign) Run(ctx context.Context, observe func(*Tally, *Failure)) Resu
 }
 
 // outcomes runs the worlds and delivers their outcomes in the order in which they end. Stop ends the seeds.
-func (c *Campaign) outcomes(ctx context.Context, seeds <-chan uint64, stop context.CancelCauseFunc) <-chan outcome {
+func (c *Campaign) outcomes(ctx context.Context, seeds <-chan numberedSeed, stop context.CancelCauseFunc) <-chan outcome {
 	outcomes := make(chan outcome)
 	var workers sync.WaitGroup
 	for range c.Jobs {
 		workers.Go(func() {
-			for seed := range seeds {
-				o := c.runSeed(ctx, c.WorldOf(seed))
+			for next := range seeds {
+				o := c.runSeed(ctx, c.WorldOf(next.seed))
+				o.position = next.position
 				if o.report.Oracle == Stalled {
 					stop(errors.New(string(Stalled)))
 				} else if c.StopAtFailure && o.failed() {
@@ -100,9 +109,28 @@ func (c *Campaign) outcomes(ctx context.Context, seeds <-chan uint64, stop conte
 	return outcomes
 }
 
+// inOrder holds each outcome back until those of all earlier positions have come.
+func inOrder(outcomes <-chan outcome) iter.Seq[outcome] {
+	return func(yield func(outcome) bool) {
+		early, next := map[uint64]outcome{}, uint64(0)
+		for ended := range outcomes {
+			early[ended.position] = ended
+			for o, has := early[next]; has; o, has = early[next] {
+				delete(early, next)
+				next++
+				if !yield(o) {
+					return
+				}
+			}
+		}
+	}
+}
+
+type numberedSeed struct{ position, seed uint64 }
+
 // seeds delivers seeds until all are taken or ctx ends. At a limit it ends ctx by stop, with the flag as the cause.
-func (c *Campaign) seeds(ctx context.Context, stop context.CancelCauseFunc) <-chan uint64 {
-	seeds := make(chan uint64)
+func (c *Campaign) seeds(ctx context.Context, stop context.CancelCauseFunc) <-chan numberedSeed {
+	seeds := make(chan numberedSeed)
 	go func() {
 		defer close(seeds)
 		for n := uint64(0); n < c.Count() && ctx.Err() == nil; n++ {
@@ -118,7 +146,7 @@ func (c *Campaign) seeds(ctx context.Context, stop context.CancelCauseFunc) <-ch
 					return
 				}
 				select {
-				case seeds <- seed:
+				case seeds <- numberedSeed{n, seed}:
 				case <-ctx.Done():
 				}
 			}

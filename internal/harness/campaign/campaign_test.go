@@ -59,7 +59,9 @@ func TestFailureTellsHowToSeeItAgain(t *testing.T) {
 	require.EqualValues(t, 3, s.Passed)
 	require.Equal(t, []Failure{{
 		Seed: 18, Verdict: "unsafe", Oracle: "belief", Message: "two believe", Profile: "swarm",
-		Command: "go run ./cmd/chaos replay --seed 18 --profile swarm --nodes 3 --clients 8 --duration 1m0s --trace",
+		Command: "go run ./cmd/chaos replay swarm/18 --nodes 3 --trace",
+		Explain: "go run ./cmd/chaos explain swarm/18 --nodes 3",
+		Run:     "swarm/18 --nodes 3",
 		World:   "--seed 18 --profile swarm --nodes 3 --clients 8 --duration 1m0s",
 		Code:    ExitUnsafe,
 	}}, s.Failed)
@@ -133,12 +135,12 @@ func TestWhatIsEssentialMustHappen(t *testing.T) {
 	require.Equal(t, ExitPass, code)
 	code, s := results(fake(t, SeedPlan{Seeds: minSeeds}, long(missing)))
 	require.Equal(t, ExitUnknown, code)
-	require.Equal(t, "profile default: in 50 worlds it never happened that a lock passes from one client to another", s.Failed[0].Message)
+	require.Equal(t, "profile default: in 50 runs it never happened that a lock passes from one client to another", s.Failed[0].Message)
 	code, _ = results(fake(t, SeedPlan{Seeds: minSeeds, Profiles: "calm"}, long(missing)))
 	require.Equal(t, ExitPass, code, "a calm world need not reach it")
 	code, s = results(fake(t, SeedPlan{Seeds: minSeeds, Profiles: "versions"}, long("")))
 	require.Equal(t, ExitUnknown, code)
-	require.Equal(t, "profile versions: in 50 worlds it never happened that members run programs of different versions", s.Failed[0].Message)
+	require.Equal(t, "profile versions: in 50 runs it never happened that members run programs of different versions", s.Failed[0].Message)
 
 	known := sim.Run(sim.Config{Seed: 1, Members: 1, Clients: 1, Duration: time.Second}).Probes
 	for _, name := range slices.Concat(essentialProbes, upgradeProbes, shapeProbes) {

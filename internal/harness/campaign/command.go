@@ -8,7 +8,24 @@ import (
 	"lockd/sim"
 )
 
-// seedFlags are the flags that name a world, whatever command they are given to.
+// RunName names a run as the commands of chaos accept it: one word such as rollbacks/14, followed by the flags for the
+// sizes that differ from the profile's. Only its file names the run of a schedule, so that gets a description.
+func RunName(c sim.Config) string {
+	word := fmt.Sprintf("%s/%d", c.Profile, c.Seed)
+	if c.Schedule != nil {
+		return "a schedule of " + word
+	}
+	usual, _ := ProfileNamed(c.Profile) // without a profile, all sizes differ
+	return word + flagIf(c.Members != usual.Members, "nodes", c.Members) +
+		flagIf(c.Clients != usual.Clients, "clients", c.Clients) + flagIf(c.Duration != usual.Duration, "duration", c.Duration)
+}
+
+// commandFor returns the command line that gives the run of a seed to a command of chaos.
+func commandFor(command string, c sim.Config) string {
+	return "go run ./cmd/chaos " + command + " " + RunName(c) + flagIf(c.Judge != "", "oracle", c.Judge)
+}
+
+// seedFlags name a run by flags alone, for Failure.World.
 func seedFlags(c sim.Config) string {
 	return fmt.Sprintf("--seed %d %s", c.Seed, optionFlags(c))
 }
@@ -22,9 +39,7 @@ func optionFlags(c sim.Config) string {
 }
 
 // ReplayCommand is the command that runs the world of a seed again.
-func ReplayCommand(c sim.Config) string {
-	return "go run ./cmd/chaos replay " + seedFlags(c)
-}
+func ReplayCommand(c sim.Config) string { return commandFor("replay", c) }
 
 // ShorterRunsCommand is the command that looks for a failure in other seeds, whose runs are a quarter as long.
 func ShorterRunsCommand(c sim.Config) string {

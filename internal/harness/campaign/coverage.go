@@ -82,7 +82,7 @@ var upgradeProbes = []string{
 // staleTokenRefused is the essential probe of worlds in which leases mean nothing.
 const staleTokenRefused = "the resource refuses an old token"
 
-// calibrate shows the judges histories that are known to be right or wrong. If the judges fail, no world is run.
+// calibrate shows the oracles histories that are known to be right or wrong. If the oracles fail, no world is run.
 func (t *Tally) calibrate(c *Campaign) bool {
 	if err := c.Calibrate(); err != nil {
 		t.addCampaignFailure(c, "broken", "calibration", err.Error(), ExitHarness)
@@ -94,12 +94,12 @@ func (t *Tally) calibrate(c *Campaign) bool {
 // checkCoverage adds the failures of the campaign as a whole: its worlds may prove less than they seem to.
 func (t *Tally) checkCoverage(c *Campaign) {
 	if t.Seeds == 0 {
-		t.addCampaignFailure(c, "unknown", "not-vacuous", "no world was run: nothing is known", ExitUnknown)
+		t.addCampaignFailure(c, "unknown", "not-vacuous", "no seed was run: nothing is known", ExitUnknown)
 	}
 	for _, p := range t.Profiles {
 		for f, count := range p.Faults {
 			if p.Seeds >= minSeeds && count.Injected >= injectionsNeeded(schedule.Fault(f)) && count.Observed == 0 {
-				t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: %v was injected %d times in %d worlds, and never seen to make a difference: these runs say nothing about it",
+				t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: %v was injected %d times in %d runs, and never seen to make a difference: these runs say nothing about it",
 					p.Name, schedule.Fault(f), count.Injected, p.Seeds), ExitUnknown)
 			}
 		}
@@ -107,7 +107,7 @@ func (t *Tally) checkCoverage(c *Campaign) {
 			t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: in %d runs a shape was never granted: %s", p.Name, p.Seeds, t.DescribeShapes()), ExitUnknown)
 		}
 		for _, name := range p.missedProbes() {
-			t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: in %d worlds it never happened that %s", p.Name, p.Seeds, name), ExitUnknown)
+			t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: in %d runs it never happened that %s", p.Name, p.Seeds, name), ExitUnknown)
 		}
 	}
 }

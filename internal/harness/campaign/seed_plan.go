@@ -86,3 +86,18 @@ func (p *SeedPlan) WorldOf(seed uint64) sim.Config {
 func (p *SeedPlan) MixesAll() bool {
 	return slices.Contains(strings.Split(p.Profiles, ","), AllProfiles)
 }
+
+// ProfileNames returns the sorted names of the profiles that a seed may have.
+func (p *SeedPlan) ProfileNames() (names []string) {
+	for _, o := range p.options {
+		if o.Profile != AllProfiles {
+			names = append(names, o.Profile)
+			continue
+		}
+		for _, share := range mix {
+			names = append(names, share.profile)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

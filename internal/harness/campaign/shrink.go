@@ -44,7 +44,7 @@ func (r Shrunk) IsCoincidence() bool {
 }
 
 // ErrPasses says that there is nothing to shrink.
-var ErrPasses = errors.New("the world passes")
+var ErrPasses = errors.New("the run passes")
 
 // NotReproducedError says that a failure did not come again with the faults that were recorded, or, if Shrunk, with
 // those that were left.
@@ -137,7 +137,7 @@ func (x *rerunner) ending(r sim.Report) schedule.Ending {
 	return ending
 }
 
-// rerun runs a smaller schedule. If the judge fires while the world goes on, a run is given up after half as many
+// rerun runs a smaller schedule. If the oracle fires while the world goes on, a run is given up after half as many
 // events again as the last run that failed: the rest of it, and the healing, would take time and show nothing.
 func (x *rerunner) rerun(smaller schedule.Schedule) schedule.Ending {
 	world := x.world(smaller)

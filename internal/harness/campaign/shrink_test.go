@@ -87,7 +87,7 @@ func TestShrinkRefusesWhatDoesNotFailAgain(t *testing.T) {
 	require.Equal(t, 1, again.Faults)
 }
 
-// A run that has not failed long after the last one did is given up. Where the judge looks back at the end, none is.
+// A run that has not failed long after the last one did is given up. Where the oracle looks back at the end, none is.
 func TestRunsAreGivenUpInTime(t *testing.T) {
 	var until uint64
 	x := rerunner{wanted: sim.Report{Oracle: sim.Belief, Verdict: sim.Unsafe, Events: 1000, Simulated: 3 * time.Second}, run: func(c sim.Config) sim.Report {

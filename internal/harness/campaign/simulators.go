@@ -14,11 +14,11 @@ import (
 // Profiles lists the profiles of both simulators, the default first.
 func Profiles() []sim.Profile { return append(sim.Profiles(), objectstore.Profile) }
 
-// Calibrate tests the judges of both simulators.
+// Calibrate tests the oracles of both simulators.
 func Calibrate() error { return errors.Join(sim.Calibrate(), objectstore.Calibrate()) }
 
-// bareJudges are the oracles that can fire in a run without locks.
-var bareJudges = []sim.Oracle{
+// bareOracles are the oracles that can fire in a run without locks.
+var bareOracles = []sim.Oracle{
 	sim.Election, sim.Completeness, sim.Matching, sim.StateMachine, sim.Monotonic, sim.Loyalty, sim.Removal, sim.Leasing, sim.Durability,
 	sim.Bounded, sim.Linearizable, sim.TimeBound, sim.Reason, sim.Status, sim.Protocol, sim.Guarantees,
 }
@@ -30,7 +30,7 @@ func CheckWorld(world sim.Config) error {
 	}
 	judges := sim.Judges
 	if world.Profile == sim.Raft {
-		judges = bareJudges
+		judges = bareOracles
 	}
 	if world.Judge != "" && !slices.Contains(judges, world.Judge) {
 		return fmt.Errorf("there is no oracle %q in the profile %s, only %v; choose other profiles, such as swarm", world.Judge, world.Profile, judges)

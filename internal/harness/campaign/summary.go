@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockd/internal/harness/evidence"
 	"lockd/schedule"
 	"lockd/sim"
 )
@@ -58,6 +59,10 @@ type Summary struct {
 	EndedBy    string                `json:"ended_by,omitempty"`
 	Commit     string                `json:"commit"`
 	GoVersion  string                `json:"go_version"`
+
+	Findings    []Finding        `json:"findings"`
+	Checks      []evidence.Check `json:"checks,omitempty"`
+	Discoveries []Discovery      `json:"discoveries,omitempty"`
 }
 
 // FaultCount is how often a fault was injected, and how often it was seen to make a difference.
@@ -79,5 +84,6 @@ func (r Result) Summary() Summary {
 		Grants: r.Grants, Releases: r.Releases, Contended: r.Contended, ByShape: r.ByShape, Faults: faults, Probes: r.Probes,
 		Hash: fmt.Sprintf("%016x", r.Hash), Code: r.ExitCode(), NotRun: r.NotRun, EndedBy: r.EndedBy,
 		Commit: build.Commit, GoVersion: build.GoVersion,
+		Findings: Findings(r.Failures), Checks: r.Checks, Discoveries: r.Discoveries,
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"lockd/internal/harness/evidence"
 	"lockd/schedule"
 	"lockd/sim"
 )
@@ -23,6 +24,8 @@ type Tally struct {
 	Probes                                          map[string]uint64 // how often each was reached, by its name
 	Hash                                            uint64            // of all runs together, whatever their order
 	Profiles                                        []*ProfileTally
+	Checks                                          []evidence.Check
+	Discoveries                                     []Discovery
 }
 
 // FaultCounts are the counts of all faults, by their number.
@@ -50,8 +53,12 @@ type Failure struct {
 	Profile  string `json:"profile,omitempty"`
 	World    string `json:"world,omitempty"`    // the flags that name the world
 	Campaign bool   `json:"campaign,omitempty"` // not of this seed alone, but of all that began with it
+	Run      string `json:"run,omitempty"`      // its RunName
+	Location string `json:"location,omitempty"` // of the check or assertion that fired
 
-	Code int `json:"-"` // the exit code that it leads to
+	Code      int           `json:"-"` // the exit code that it leads to
+	Simulated time.Duration `json:"-"` // until the run failed
+	Explain   string        `json:"-"` // the command that says most about the failure
 }
 
 func newTally() *Tally { return &Tally{Probes: map[string]uint64{}} }
@@ -76,6 +83,8 @@ func (t *Tally) add(o outcome) *Failure {
 	t.ByShape.Shared += r.ByShape.Shared
 	t.ByShape.Sets += r.ByShape.Sets
 	t.Hash += r.Hash
+	t.addChecks(r.Evidence.Checks)
+	t.addDiscovery(o)
 	p := t.profile(o.world)
 	p.simulated += r.Simulated
 	for _, probe := range r.Probes {
@@ -124,10 +133,12 @@ func (t *Tally) addFailure(o outcome) *Failure {
 	f := Failure{
 		Seed: o.world.Seed, Verdict: o.report.Verdict.String(), Oracle: string(o.report.Oracle), Message: o.report.Message,
 		Command: ReplayCommand(o.world) + " --trace", Profile: o.world.Profile, World: seedFlags(o.world), Code: ExitOfVerdict(o.report.Verdict),
+		Run: RunName(o.world), Location: o.report.Evidence.Location, Simulated: o.report.Simulated, Explain: commandFor("explain", o.world),
 	}
 	if o.differs && f.Code != ExitUnsafe {
 		f.Verdict, f.Oracle, f.Message, f.Code = "nondeterministic", "nondeterminism", "two runs of the seed differ", ExitNondeterministic
 		f.Command = runTwiceCommand(o.world)
+		f.Location, f.Explain = "", f.Command
 	}
 	if o.differs {
 		t.Differing++

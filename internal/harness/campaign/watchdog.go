@@ -125,7 +125,7 @@ func (d Watchdog) await(ctx context.Context, w *watchedWorld) (report sim.Report
 func (w *watchedWorld) giveUp(verdict sim.Verdict, oracle sim.Oracle, why string) sim.Report {
 	w.ending.Store(true)
 	at := time.Duration(w.now.Load())
-	message := fmt.Sprintf("the world stands still at %v of simulated time, %s", at, why)
+	message := fmt.Sprintf("the run stands still at %v of simulated time, %s", at, why)
 	return sim.Report{Seed: w.seed, Verdict: verdict, Oracle: oracle, Message: message, Simulated: at}
 }
 

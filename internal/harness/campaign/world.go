@@ -14,7 +14,7 @@ type WorldOptions struct {
 	Profile        string // or AllProfiles
 	Nodes, Clients int
 	Duration       time.Duration
-	Judge          string // the only judge that is heard, beside the product's own assertions; empty: all are
+	Judge          string // the only oracle that is heard, beside the product's own assertions; empty: all are
 }
 
 // World is the configuration of a seed's world. The error names the flag that is wrong.

@@ -2,11 +2,15 @@
 // where in the code the run failed.
 package evidence
 
-import "lockd/internal/harness/trace"
+import (
+	"strings"
+
+	"lockd/internal/harness/trace"
+)
 
 // Run is the evidence of one run.
 type Run struct {
-	Location string  // of the check or assertion that fired, as "function (file:line)"; empty if there is none
+	Location string  // of the check or assertion that fired, as "file:line"; empty if there is none
 	Checks   []Check // of the oracles that were selected
 }
 
@@ -19,11 +23,14 @@ type Check struct {
 	Count   uint64 `json:"count"`
 }
 
-// Locate returns the location of the check in a printed stack: the innermost function that does more than pass the
-// failure on. If the stack has a panic, the search begins there.
+// Locate returns the file and the line of the check in a printed stack: of the innermost function that does more than
+// pass the failure on. If the stack has a panic, the search begins there. The function's name is left out, because an
+// inlined one has another name for each caller.
 func Locate(stack string) string {
-	if functions := trace.Functions(stack); len(functions) > 0 {
-		return functions[0]
+	functions := trace.Functions(stack)
+	if len(functions) == 0 {
+		return ""
 	}
-	return ""
+	_, location, _ := strings.Cut(functions[0], " (")
+	return strings.TrimSuffix(location, ")")
 }

@@ -1,6 +1,7 @@
 package mutation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -78,7 +79,7 @@ func (c Coverage) runProfiles(ctx context.Context, b builder) (failed []string, 
 			return nil, err
 		}
 		if f := run.failedSeed(); f != nil {
-			fmt.Fprintf(c.Progress, "seed %d: %s: %s\n", f.Seed, f.Oracle, f.Message)
+			fmt.Fprintf(c.Progress, "%s: %s: %s\n", cmp.Or(f.Run, "the campaign"), f.Oracle, f.Message)
 			failed = append(failed, f.Command)
 		}
 	}

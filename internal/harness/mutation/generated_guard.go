@@ -45,8 +45,8 @@ func init() {
 // unmutatedLimit bounds the runs that measure how long the unmutated code takes.
 var unmutatedLimit = limit{wall: 20 * time.Minute}
 
-// patience is how long the same process may take with a mutant in it, before it counts as hanging. The real time has to
+// timeout is how long the same process may take with a mutant in it, before it counts as hanging. The real time has to
 // allow for a machine that has become busy meanwhile. The CPU time can be tight, and ends a loop in seconds.
-func (e execution) patience() limit {
+func (e execution) timeout() limit {
 	return limit{wall: 10*e.wall + 30*time.Second, cpu: 5*e.cpu + 3*time.Second}
 }

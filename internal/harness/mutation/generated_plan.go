@@ -126,7 +126,7 @@ func splitPlan(steps []step, budget time.Duration) (first, rest []step) {
 // simulate runs blocks that reach a mutant until one fails. The others would pass, because runs are deterministic.
 func (x *experiment) simulate(ctx context.Context, index int, steps []step, found *Finding) error {
 	for _, s := range steps {
-		run, err := x.runBlock(ctx, index+1, s.block, s.unmutated.patience().wall)
+		run, err := x.runBlock(ctx, index+1, s.block, s.unmutated.timeout().wall)
 		if err != nil || found.addBlock(s, run, x.CPULimit) {
 			return err
 		}
@@ -135,7 +135,7 @@ func (x *experiment) simulate(ctx context.Context, index int, steps []step, foun
 }
 
 // addBlock records what a block did with the mutant, and reports whether the search is over. The budget does not apply
-// to a first block that exceeds it even without a mutant, nor to a hang, whose time is only that of our patience.
+// to a first block that exceeds it even without a mutant, nor to a hang, whose time is only that of the timeout.
 func (f *Finding) addBlock(s step, run simulation, budget time.Duration) (over bool) {
 	f.OwnCPU += run.cpu.Seconds()
 	failure := cmp.Or(run.failedSeed(), &campaign.Failure{})

@@ -64,7 +64,7 @@ func (x *experiment) face(ctx context.Context, t packageTest, variant int, found
 	}
 	for i, v := range variants {
 		var e execution
-		e, complaint, err = x.runTest(ctx, t, v, t.unmutated.patience())
+		e, complaint, err = x.runTest(ctx, t, v, t.unmutated.timeout())
 		if found.TestCPU += e.cpu.Seconds(); err != nil || e.failed != (v != 0) {
 			if i > 0 {
 				found.Unconfirmed = append(found.Unconfirmed, t.name)

@@ -58,6 +58,9 @@ func (r Result) String() string {
 	}
 	d := r.Median()
 	line := fmt.Sprintf("%s: %s after %d seeds and %.2f CPU s", r.Mutant.Name, r.caughtBy(), d.Seeds, d.CPU)
+	if d.failure.Run != "" {
+		line += ", in " + d.failure.Run
+	}
 	if d.failure.Message == "" {
 		return line
 	}

@@ -18,7 +18,7 @@ import (
 
 var manDirectory = flag.String("man", "", "write the man pages into this directory")
 
-// WriteManPages writes a man page for root and for each of its visible subcommands, and returns their directory: that
+// WriteManPages writes a man page for root and for each of its public subcommands, and returns their directory: that
 // of the flag -man, or a temporary one. It does not use cobra/doc, which would read the help texts as Markdown.
 func WriteManPages(t *testing.T, root *cobra.Command) string {
 	directory := cmp.Or(*manDirectory, t.TempDir())

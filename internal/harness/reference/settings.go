@@ -18,7 +18,7 @@ const commonFrom = 3
 // Sources returns the environment variable and the configuration key of a flag, or "" for one that it doesn't have.
 type Sources func(flag string) (variable, key string)
 
-// Settings formats a table of flags for root and for each of its visible subcommands. Sources is nil if the program
+// Settings formats a table of flags for root and for each of its public subcommands. Sources is nil if the program
 // reads only flags.
 func Settings(root *cobra.Command, sources Sources) string {
 	header := []string{"flag", "default", "meaning"}
@@ -67,11 +67,11 @@ func commonRows(commands []*cobra.Command, sources Sources) map[string][]string 
 	return rows
 }
 
-// Commands returns command and all the commands below it that the help lists.
+// Commands returns command and all public commands below it. A hidden command is public if it is in a group.
 func Commands(command *cobra.Command) []*cobra.Command {
 	all := []*cobra.Command{command}
 	for _, child := range command.Commands() {
-		if child.IsAvailableCommand() {
+		if child.IsAvailableCommand() || child.GroupID != "" {
 			all = append(all, Commands(child)...)
 		}
 	}

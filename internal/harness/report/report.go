@@ -36,12 +36,24 @@ const Generator = `<meta name="generator" content="lockd chaos">`
 type Page struct {
 	Title      string
 	Paragraphs []string // above the runs
+	Tables     []Table  // under a tab of their own, after the runs
 	Footer     string
 	// Shares is how many runs will be added, if more than one. They share the size of the page.
 	Shares int
 
 	runs []runData
 }
+
+// Table is a section of a page's overview. Without rows, only its title and its note are shown.
+type Table struct {
+	Title  string     `json:"title"`
+	Note   string     `json:"note"`
+	Header []string   `json:"header,omitempty"`
+	Rows   [][]string `json:"rows,omitempty"`
+}
+
+// Add adds a row.
+func (t *Table) Add(cells ...string) { t.Rows = append(t.Rows, cells) }
 
 // Run is what a page shows of one run.
 type Run struct {
@@ -78,13 +90,14 @@ func (p *Page) Count() int { return len(p.runs) }
 var files embed.FS
 
 // modules are the files of the script, each after those that it imports.
-var modules = []string{"run.js", "lanes.js", "view.js", "draw.js", "charts.js", "timeline.js", "panel.js", "main.js"}
+var modules = []string{"run.js", "lanes.js", "view.js", "draw.js", "charts.js", "timeline.js", "panel.js", "overview.js", "main.js"}
 
 // Write writes the page.
 func (p *Page) Write(out io.Writer) error {
 	// The encoder writes < and > as escapes, so that no text can end the element that the data stands in.
 	data, err := json.Marshal(map[string]any{
 		"title": p.Title, "paragraphs": orEmpty(p.Paragraphs), "footer": p.Footer, "runs": orEmpty(p.runs),
+		"tables": orEmpty(p.Tables),
 	})
 	if err != nil {
 		return err
@@ -115,6 +128,12 @@ func (p *Page) plainText() string {
 		}
 		for _, line := range run.Explanation {
 			lines = append(lines, line.Text)
+		}
+	}
+	for _, table := range p.Tables {
+		lines = append(lines, "", table.Title, table.Note, strings.Join(table.Header, " | "))
+		for _, row := range table.Rows {
+			lines = append(lines, strings.Join(row, " | "))
 		}
 	}
 	return strings.Join(lines, "\n")

@@ -19,8 +19,8 @@ import (
 	"lockd/wire/lockdv1"
 )
 
-// habit is what a slow, stuck or looping client does again and again, each time on a new connection.
-type habit struct {
+// scenario is what a slow, stuck or looping client does again and again, each time on a new connection.
+type scenario struct {
 	name     string
 	interval time.Duration
 	// once does it one time. Its connection stays open until ctx ends.
@@ -30,18 +30,18 @@ type habit struct {
 const (
 	often  = 4 * time.Millisecond
 	seldom = 100 * time.Millisecond
-	// maxOpen is how many connections one habit keeps open to one member: more than the member has descriptors.
+	// maxOpen is how many connections one scenario keeps open to one member: more than the member has descriptors.
 	maxOpen = Descriptors + 32
 	// manyCalls is how many calls a client has in flight on one gRPC connection.
 	manyCalls = 1000
 )
 
 var (
-	leaking = habit{"silent connections to all ports", often, leakSilently}
-	writing = habit{"a loop of commands that fail", often, writeToLog}
+	leaking = scenario{"silent connections to all ports", often, leakSilently}
+	writing = scenario{"a loop of commands that fail", often, writeToLog}
 )
 
-var habits = []habit{
+var scenarios = []scenario{
 	leaking,
 	writing,
 	{"HTTP connections that are left open", often, func(ctx context.Context, n *trials.Node) error {
@@ -66,7 +66,7 @@ var habits = []habit{
 	{"floods of commands, then a hang-up", seldom, flood},
 }
 
-// What the habits send.
+// What the scenarios send.
 var (
 	listings     = encode(64, func(int) server.Request { return server.List{} })
 	halfRequest  = []byte("POST /v1/hold HTTP/1.1\r\nHost: lockd\r\nContent-Length: 65000\r\n\r\n" + strings.Repeat(" ", 64000))
@@ -79,12 +79,12 @@ func failingCommand(int) server.Request {
 	return lockfsm.Acquire{Request: lockfsm.Request{Session: 1}, Name: "flood", Value: largestValue}
 }
 
-// repeat practices the habit until ctx ends. Being cut off is what such a client has to expect, so it fails only if the
-// habit has never succeeded.
-func (h habit) repeat(ctx context.Context, member *trials.Node, repetitions *atomic.Int64) error {
+// repeat practices the scenario until ctx ends. Being cut off is what such a client has to expect, so it fails only if
+// the scenario has never succeeded.
+func (abuse scenario) repeat(ctx context.Context, member *trials.Node, repetitions *atomic.Int64) error {
 	var open []context.CancelFunc
 	failure := context.DeadlineExceeded
-	for pause(ctx, h.interval) {
+	for pause(ctx, abuse.interval) {
 		if len(open) == maxOpen {
 			open[0]()
 			open = open[1:]
@@ -92,12 +92,12 @@ func (h habit) repeat(ctx context.Context, member *trials.Node, repetitions *ato
 		connection, hangUp := context.WithCancel(ctx)
 		open = append(open, hangUp)
 		repetitions.Add(1)
-		if err := h.once(connection, member); failure != nil {
+		if err := abuse.once(connection, member); failure != nil {
 			failure = err
 		}
 	}
 	if failure != nil {
-		return fmt.Errorf("%s never reached member %d: %w", h.name, member.ID, failure)
+		return fmt.Errorf("%s never reached member %d: %w", abuse.name, member.ID, failure)
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func leakSilently(ctx context.Context, n *trials.Node) error {
 	return nil
 }
 
-// stuckCalls returns a habit that starts calls on one gRPC connection, and reads no response. A nil request is not
+// stuckCalls returns a scenario that starts calls on one gRPC connection, and reads no response. A nil request is not
 // sent.
 func stuckCalls(method string, calls int, request any) func(context.Context, *trials.Node) error {
 	return func(ctx context.Context, n *trials.Node) error {

@@ -19,7 +19,7 @@ const batch = 100
 
 var largestValue = bytes.Repeat([]byte("v"), lockfsm.MaxValue)
 
-// filler is a habit that makes the state grow.
+// filler is a scenario that makes the state grow.
 type filler struct {
 	name string
 	// step adds to the state, and returns the answers that have come.

@@ -1,9 +1,10 @@
 // Package misuse is the trial in which badly behaved clients meet members that have little memory and few file
 // descriptors. No member may exit, and bystanders with a short TTL must keep their locks.
 //
-// Each habit has a turn of its own, because one habit can hide another: connections that are evicted for their number
-// never get to fill the memory. Then all run together. The habits that fill the state (state.go) come first, and go on
-// until they are refused. The others (connections.go) then meet a cluster whose state is as large as it may be.
+// Each scenario has a phase of its own, because one scenario can hide another: connections that are evicted for their
+// number never get to fill the memory. Then all run together. The scenarios that fill the state (state.go) come first,
+// and go on until they are refused. The others (connections.go) then meet a cluster whose state is as large as it may
+// be.
 package misuse
 
 import (
@@ -32,23 +33,23 @@ const (
 )
 
 const (
-	turn         = 3 * time.Second  // how long a habit has a member to itself
-	fillTimeout  = 30 * time.Second // by then a habit must have filled the state, or the log
-	serveTimeout = 10 * time.Second // a new client must get a lock by then, once all habits have ended
+	phase        = 3 * time.Second  // how long a scenario has a member to itself
+	fillTimeout  = 30 * time.Second // by then a scenario must have filled the state, or the log
+	serveTimeout = 10 * time.Second // a new client must get a lock by then, once all scenarios have ended
 )
 
 // Report is what the trial saw.
 type Report struct {
 	Took       time.Duration
-	Turns      []Turn
+	Phases     []Phase
 	Violations []string
 	Late       []string           // losses that the starvation can explain
-	Starvation testbed.Starvation // during the last turn
+	Starvation testbed.Starvation // during the last phase
 }
 
-// Turn is what a habit did to the members.
-type Turn struct {
-	Habit string
+// Phase is what a scenario did to the members.
+type Phase struct {
+	Scenario string
 	Usage
 }
 
@@ -107,7 +108,7 @@ type trial struct {
 	progress   io.Writer
 	bystanders []*bystander
 	kept       []lockfsm.SessionID // the sessions that keep the state full
-	repeated   atomic.Int64        // how often the habit of this turn was practiced
+	repeated   atomic.Int64        // how often the scenario of this phase was practiced
 }
 
 // errViolated ends the trial early: a member has exited, or a bystander has lost its lock.
@@ -162,20 +163,20 @@ func withDeadline(ctx context.Context, err error) error {
 }
 
 func (t *trial) abuseConnections(ctx context.Context) error {
-	var paced []habit
-	for _, h := range habits {
-		if err := t.observe(ctx, h.name, func() error { return t.practice(ctx, h) }); err != nil {
+	var paced []scenario
+	for _, abuse := range scenarios {
+		if err := t.observe(ctx, abuse.name, func() error { return t.practice(ctx, abuse) }); err != nil {
 			return err
 		}
 		// On a slow machine a repetition takes longer than the pause before it. With only its pauses stretched, the
-		// habit would have twice its share of the last turn.
-		h.interval = turn * time.Duration(len(t.cluster.Nodes)) / time.Duration(t.repeated.Swap(0))
-		paced = append(paced, h)
+		// scenario would have twice its share of the last phase.
+		abuse.interval = phase * time.Duration(len(t.cluster.Nodes)) / time.Duration(t.repeated.Swap(0))
+		paced = append(paced, abuse)
 	}
 	if err := t.observe(ctx, "snapshots among leaked connections", func() error { return t.snapshotWhileLeaking(ctx) }); err != nil {
 		return err
 	}
-	return t.observe(ctx, "all these habits at once", func() error { return t.practice(ctx, paced...) })
+	return t.observe(ctx, "all these scenarios at once", func() error { return t.practice(ctx, paced...) })
 }
 
 // snapshotWhileLeaking goes on until the members have written snapshots while they were short of descriptors.
@@ -193,18 +194,18 @@ func (t *trial) snapshotWhileLeaking(ctx context.Context) error {
 	return fmt.Errorf("the members wrote no snapshots while they evicted connections: %w", context.DeadlineExceeded)
 }
 
-// practice runs habits against every member. Several habits share the pace of one, for as many turns: members limit
-// what clients accumulate, not the rate of their requests, and all processes share this machine's processors.
-func (t *trial) practice(ctx context.Context, habits ...habit) error {
-	count := time.Duration(len(habits))
-	ctx, cancel := context.WithTimeout(ctx, count*turn)
+// practice runs scenarios against every member. Several scenarios share the pace of one, for as many phases: members
+// limit what clients accumulate, not the rate of their requests, and all processes share this machine's processors.
+func (t *trial) practice(ctx context.Context, scenarios ...scenario) error {
+	count := time.Duration(len(scenarios))
+	ctx, cancel := context.WithTimeout(ctx, count*phase)
 	defer cancel()
 	var running sync.WaitGroup
-	errs := make([]error, len(habits)*len(t.cluster.Nodes))
+	errs := make([]error, len(scenarios)*len(t.cluster.Nodes))
 	for i := range errs {
-		h, member := habits[i%len(habits)], t.cluster.Nodes[i/len(habits)]
-		h.interval *= count
-		running.Go(func() { errs[i] = h.repeat(ctx, member, &t.repeated) })
+		abuse, member := scenarios[i%len(scenarios)], t.cluster.Nodes[i/len(scenarios)]
+		abuse.interval *= count
+		running.Go(func() { errs[i] = abuse.repeat(ctx, member, &t.repeated) })
 	}
 	running.Wait()
 	return errors.Join(errs...)
@@ -226,12 +227,12 @@ func (t *trial) serveNewClient(ctx context.Context) error {
 	})
 }
 
-// observe runs one turn, and checks the members and the bystanders after it.
+// observe runs one phase, and checks the members and the bystanders after it.
 func (t *trial) observe(ctx context.Context, name string, act func() error) error {
 	fmt.Fprintln(t.progress, name)
 	starvation, usage := testbed.WatchStarvation(), watchUsage(ctx, t.cluster, t.bystanders)
 	err := act()
-	t.Turns, t.Starvation = append(t.Turns, Turn{name, usage()}), starvation()
+	t.Phases, t.Starvation = append(t.Phases, Phase{name, usage()}), starvation()
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

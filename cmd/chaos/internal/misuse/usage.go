@@ -10,7 +10,7 @@ import (
 	"lockd/trials"
 )
 
-// Usage is what the members' metrics and the bystanders showed during a turn.
+// Usage is what the members' metrics and the bystanders showed during a phase.
 type Usage struct {
 	Resident  int           // bytes: the maximum of all members
 	Evicted   int           // connections, by all members

@@ -27,8 +27,8 @@ func describeOrExecute(root *cobra.Command) error {
 }
 
 func describeCommand(command *cobra.Command) error {
-	if command.Hidden {
-		return nil // Only the program itself runs hidden commands.
+	if command.Hidden && command.GroupID == "" {
+		return nil // Only the program itself runs these. A hidden command in a group is public.
 	}
 	path := command.CommandPath()
 	fmt.Println("command", path)

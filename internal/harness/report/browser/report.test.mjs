@@ -103,6 +103,24 @@ test("a report opens at the violation, beside its explanation and the servers' l
   await screenshot(page, "failure");
 });
 
+test("a campaign that passes shows what it has checked, and what it has not reached", async (t) => {
+  const page = await open(t, report("green", 0, "run", "--profile", "calm", "--duration", "2s", "--seeds", "5"));
+  const section = (name) => page.locator("section", { has: page.getByRole("heading", { name }) }).innerText();
+  assert.match(await section("Promises"), /mutual-exclusion\t.*\t[1-9][\d,]*\tgrants/);
+  assert.match(await section("Never reached"), /a server goes on with a damaged log/);
+  await screenshot(page, "green");
+});
+
+test("tabs lead from a finding to the overview, and back", async (t) => {
+  const page = await open(t, failure());
+  await page.getByRole("button", { name: "overview" }).click();
+  assert.match(await page.locator("#overview").innerText(), /^Findings.*chaos explain beyond-leases\/\d+/s);
+  assert.ok(await page.locator("#run").isHidden());
+  await page.locator("#tabs button").first().click();
+  await page.locator("#canvas").waitFor();
+  assert.ok(await page.locator("#overview").isHidden());
+});
+
 test("buttons, keys and the wheel zoom and move the view", async (t) => {
   const page = await open(t, failure());
   const first = await range(page);

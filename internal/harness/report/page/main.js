@@ -1,5 +1,6 @@
 // The page: it opens a run, and connects the controls to its view.
 
+import { overviewSection } from "./overview.js";
 import { answerRows, describeMoment, element, eventItems, explanationLines, MAX_LISTED, paragraphs } from "./panel.js";
 import { Run } from "./run.js";
 import { Timeline } from "./timeline.js";
@@ -247,19 +248,40 @@ function connectControls() {
  * @param {HTMLElement} tab
  */
 async function openRun(data, tab) {
-  for (const other of byId("tabs").children) other.ariaCurrent = `${other === tab}`;
   document.body.ariaBusy = "true";
   const run = await Run.open(data);
   if (tab.ariaCurrent !== "true") return;
   byId("plain").hidden = true;
+  byId("overview").hidden = true;
   byId("run").hidden = false;
   display = new Display(run);
   await display.open();
   document.body.ariaBusy = "false";
 }
 
+function openOverview() {
+  display = undefined;
+  byId("plain").hidden = true;
+  byId("run").hidden = true;
+  byId("overview").hidden = false;
+  document.body.ariaBusy = "false";
+}
+
+/**
+ * @param {string} name
+ * @param {(tab: HTMLElement) => unknown} open
+ */
+function addTab(name, open) {
+  const tab = element("button", "", name);
+  tab.onclick = () => {
+    for (const other of byId("tabs").children) other.ariaCurrent = `${other === tab}`;
+    open(tab);
+  };
+  byId("tabs").append(tab);
+}
+
 function main() {
-  /** @type {{ title: string, paragraphs: string[], footer: string, runs: import("./run.js").RunData[] }} */
+  /** @type {{ title: string, paragraphs: string[], footer: string, runs: import("./run.js").RunData[], tables: import("./overview.js").Table[] }} */
   const page = JSON.parse(byId("data").textContent ?? "");
   byId("plain").hidden = page.runs.length === 0; // otherwise it stays until a run has been drawn
   document.title = page.title;
@@ -268,11 +290,9 @@ function main() {
   byId("footer").textContent = page.footer;
   setTheme(matchMedia("(prefers-color-scheme: dark)").matches);
   connectControls();
-  for (const data of page.runs) {
-    const tab = element("button", "", data.name);
-    tab.onclick = () => openRun(data, tab);
-    byId("tabs").append(tab);
-  }
+  for (const data of page.runs) addTab(data.name, (tab) => openRun(data, tab));
+  byId("overview").append(...page.tables.map(overviewSection), element("footer", "", page.footer));
+  if (page.tables.length > 0) addTab("overview", openOverview);
   byId("tabs").querySelector("button")?.click();
 }
 

@@ -1,0 +1,39 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"lockd/internal/product/commandline"
+)
+
+// addUnlisted adds a group of commands that the help of parent leaves out. Their group tells them from the hidden
+// commands that only chaos itself runs: they are public, so the manual and the checks of compatibility cover them.
+func addUnlisted(parent *cobra.Command, title string, commands ...*cobra.Command) {
+	for _, command := range commands {
+		command.Hidden = true
+	}
+	commandline.AddGroup(parent, title, commands...)
+}
+
+// unlistedTopic returns the topic of the help that names the unlisted commands below root.
+func unlistedTopic(root *cobra.Command) *cobra.Command {
+	return &cobra.Command{
+		Use: "more", Short: "Commands for developers of lockd: shrink, mutants, coverage and the acceptance trials",
+		Long: strings.Join(describeUnlisted(root), "\n\n"),
+	}
+}
+
+// describeUnlisted returns a paragraph for each unlisted command below parent.
+func describeUnlisted(parent *cobra.Command) []string {
+	var own, below []string
+	for _, command := range parent.Commands() {
+		if command.Hidden && command.GroupID != "" {
+			own = append(own, fmt.Sprintf("%s: %s.", command.CommandPath(), command.Short))
+		}
+		below = append(below, describeUnlisted(command)...)
+	}
+	return append(own, below...)
+}

@@ -1,0 +1,52 @@
+package campaign
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Finding is the failed runs in which one oracle fired at one location in the code. Messages play no part, because
+// their numbers and names differ from run to run. Its names are part of the JSON that scripts read.
+type Finding struct {
+	Oracle   string   `json:"oracle"`
+	Location string   `json:"location,omitempty"`
+	Count    int      `json:"count"`
+	Runs     []string `json:"runs"`     // their names, in the order of their seeds
+	Shortest Failure  `json:"shortest"` // in simulated time; of equal ones, the first
+}
+
+// Signature is the oracle and its location, which all failures of a finding have in common.
+func (f Failure) Signature() string {
+	if f.Location == "" {
+		return f.Oracle
+	}
+	return f.Oracle + " at " + f.Location
+}
+
+// Findings groups the failures of single runs. The most severe finding comes first, and then the most frequent.
+func Findings(failures []Failure) []Finding {
+	findings, indexes := []Finding{}, map[string]int{}
+	for _, f := range failures {
+		if f.Campaign {
+			continue
+		}
+		i, known := indexes[f.Signature()]
+		if !known {
+			i = len(findings)
+			indexes[f.Signature()] = i
+			findings = append(findings, Finding{Oracle: f.Oracle, Location: f.Location, Shortest: f})
+		}
+		findings[i].add(f)
+	}
+	severity := func(f Finding) int { return slices.Index(bySeverity, f.Shortest.Code) }
+	slices.SortStableFunc(findings, func(a, b Finding) int { return cmp.Or(severity(a)-severity(b), b.Count-a.Count) })
+	return findings
+}
+
+func (f *Finding) add(failure Failure) {
+	f.Count++
+	f.Runs = append(f.Runs, failure.Run)
+	if failure.Simulated < f.Shortest.Simulated {
+		f.Shortest = failure
+	}
+}

@@ -1,0 +1,93 @@
+package campaign
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/harness/evidence"
+	"lockd/schedule"
+	"lockd/sim"
+)
+
+// sixRuns has one pass and three findings. No two runs have the same message.
+func sixRuns(c sim.Config) sim.Report {
+	r := []sim.Report{
+		{Verdict: sim.Pass},
+		{Verdict: sim.Unknown, Oracle: sim.Undecided},
+		{Verdict: sim.Unsafe, Oracle: sim.Belief, Evidence: evidence.Run{Location: "rare"}},
+		{Verdict: sim.Unsafe, Oracle: sim.Belief, Evidence: evidence.Run{Location: "common"}, Simulated: 2},
+		{Verdict: sim.Unsafe, Oracle: sim.Belief, Evidence: evidence.Run{Location: "common"}, Simulated: 1},
+		{Verdict: sim.Unsafe, Oracle: sim.Belief, Evidence: evidence.Run{Location: "common"}, Simulated: 1},
+	}[c.Seed]
+	r.Message = fmt.Sprint("client ", c.Seed)
+	r.Probes = []sim.Probe{{Name: "late", Hits: c.Seed / 3}}
+	r.Faults[schedule.Loss] = sim.Count{Injected: 5, Observed: c.Seed}
+	r.Evidence.Checks = []evidence.Check{{Oracle: "belief", Count: 10}}
+	return r
+}
+
+func TestFailuresAreGroupedByOracleAndLocation(t *testing.T) {
+	_, s := results(fake(t, SeedPlan{Seeds: 6}, sixRuns))
+	require.Equal(t, []Finding{
+		{"belief", "common", 3, []string{"default/3", "default/4", "default/5"}, s.Failed[3]},
+		{"belief", "rare", 1, []string{"default/2"}, s.Failed[1]},
+		{"undecided", "", 1, []string{"default/1"}, s.Failed[0]},
+	}, s.Findings)
+}
+
+func TestRunsThatDifferAreOneFindingWhereverTheyEnd(t *testing.T) {
+	tally := newTally()
+	for _, location := range []string{"here", "there"} {
+		tally.add(outcome{differs: true, report: sim.Report{Verdict: sim.Stuck, Evidence: evidence.Run{Location: location}}})
+	}
+	require.Len(t, Findings(tally.Failures), 1)
+}
+
+func TestEvidenceIsCountedOnceForEachSeed(t *testing.T) {
+	c := fake(t, SeedPlan{Seeds: 6}, sixRuns)
+	c.Twice = true
+	_, s := results(c)
+	require.Equal(t, []evidence.Check{{Oracle: "belief", Count: 60}}, s.Checks)
+	require.Equal(t, []Discovery{{2, "default/1", []string{"loss"}}, {4, "default/3", []string{"late"}}}, s.Discoveries)
+}
+
+func TestTheResultDoesNotDependOnWhichRunEndsFirst(t *testing.T) {
+	for _, stop := range []bool{false, true} {
+		summary := func(jobs int, run func(sim.Config) sim.Report) Summary {
+			c := fake(t, SeedPlan{Seeds: 5, From: 1}, run)
+			c.Jobs, c.StopAtFailure = jobs, stop
+			_, s := results(c)
+			s.CPU, s.Wall = 0, 0
+			return s
+		}
+		var ended [7]chan struct{}
+		for seed := range ended {
+			ended[seed] = make(chan struct{})
+		}
+		close(ended[6])
+		lastFirst := func(c sim.Config) sim.Report {
+			<-ended[c.Seed+1]
+			defer close(ended[c.Seed])
+			return sixRuns(c)
+		}
+		require.Equal(t, summary(1, sixRuns), summary(5, lastFirst))
+	}
+}
+
+func TestARunCountsOnlyWhatItHasChecked(t *testing.T) {
+	counts := func(profile string, only sim.Oracle) map[sim.Oracle]uint64 {
+		r := RunWorld(sim.Config{Profile: profile, Judge: only, Members: 1, Clients: 2, Duration: 10 * time.Second})
+		counts := map[sim.Oracle]uint64{}
+		for _, check := range r.Evidence.Checks {
+			counts[sim.Oracle(check.Oracle)] = check.Count
+		}
+		return counts
+	}
+	require.Positive(t, counts(sim.Calm, "")[sim.Exclusion])
+	require.Positive(t, counts("objects", "")["lost-update"])
+	require.Zero(t, counts(sim.Raft, "")[sim.Exclusion], "bare nodes have no locks")
+	require.Equal(t, map[sim.Oracle]uint64{sim.Election: 1}, counts(sim.Calm, sim.Election))
+}
