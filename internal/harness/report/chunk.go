@@ -20,11 +20,24 @@ const chunkEvents = 8192
 
 // chunk is a series of events.
 type chunk struct {
-	First trace.ID `json:"first"`
-	Count int      `json:"count"`
-	From  int64    `json:"from"` // the times of its first and its last event
-	To    int64    `json:"to"`
-	Data  []byte   `json:"data"` // columns, compressed
+	First   trace.ID `json:"first"`
+	Count   int      `json:"count"`
+	From    int64    `json:"from"` // the times of its first and its last event
+	To      int64    `json:"to"`
+	Data    []byte   `json:"-"`       // columns, compressed
+	Element string   `json:"element"` // the ID of the element that has Data
+}
+
+// chunkElements returns an HTML element for each chunk. As a part of the page's JSON, the chunks would take most of the
+// time to open it: a browser is slow to read one huge script element, and the script would have to parse all of it.
+func chunkElements(runs []runData) string {
+	var elements strings.Builder
+	for _, run := range runs {
+		for _, c := range run.Chunks {
+			fmt.Fprintf(&elements, `<data id="%s" value="%s"></data>`, c.Element, base64.StdEncoding.EncodeToString(c.Data))
+		}
+	}
+	return elements.String()
 }
 
 // columns has one element in each list for each event. Columns compress much better than rows, and differences better
@@ -102,7 +115,10 @@ func (c *encoder) chunk(first trace.ID, before map[trace.Place]*trace.State) chu
 		c.addEvent(data, id, previous)
 		previous = c.log.Event(id)
 	}
-	return chunk{first, int(last-first) + 1, c.log.Event(first).At.Microseconds(), previous.At.Microseconds(), compress(data)}
+	return chunk{
+		First: first, Count: int(last-first) + 1, Data: compress(data),
+		From: c.log.Event(first).At.Microseconds(), To: previous.At.Microseconds(),
+	}
 }
 
 func (c *encoder) addEvent(data *columns, id trace.ID, previous *trace.Event) {

@@ -81,7 +81,13 @@ type Answer struct {
 }
 
 // Add adds a run. It keeps only the compressed form, so the run's log can be collected.
-func (p *Page) Add(run Run) { p.runs = append(p.runs, newRunData(run, maxBytes/max(1, p.Shares))) }
+func (p *Page) Add(run Run) {
+	data := newRunData(run, maxBytes/max(1, p.Shares))
+	for i := range data.Chunks {
+		data.Chunks[i].Element = fmt.Sprintf("chunk-%d-%d", len(p.runs), i)
+	}
+	p.runs = append(p.runs, data)
+}
 
 // Count returns the number of runs.
 func (p *Page) Count() int { return len(p.runs) }
@@ -111,7 +117,7 @@ func (p *Page) Write(out io.Writer) error {
 		}
 	}
 	parts := strings.NewReplacer(
-		"{{scripts}}", allowed, "{{plain}}", html.EscapeString(p.plainText()),
+		"{{scripts}}", allowed, "{{plain}}", html.EscapeString(p.plainText()), "{{chunks}}", chunkElements(p.runs),
 		"/*style*/", file("page.css"), "/*script*/", script, `"data"`+"<", string(data)+"<",
 	)
 	_, err = parts.WriteString(out, file("page.html"))

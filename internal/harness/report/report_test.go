@@ -41,7 +41,7 @@ func TestNoTextBecomesMarkup(t *testing.T) {
 	for text, out := range map[string]*strings.Builder{"text": &plain, hostile: &attacked} {
 		log := trace.New(&trace.Options{Keep: true}, nil)
 		log.Add(trace.Event{Place: trace.Place(text), Text: "lock " + trace.LockName(text)})
-		page := Page{Title: text, Paragraphs: []string{text}, Footer: text}
+		page := Page{Title: text, Paragraphs: []string{text}, Footer: text, Tables: []Table{{Rows: [][]string{{text}}}}}
 		page.Add(Run{Name: text, Verdict: text, Paragraphs: []string{text}, Log: log})
 		require.NoError(t, page.Write(out))
 	}

@@ -98,7 +98,6 @@ class Display {
     const events = await view.events();
     if (update !== this.#updates || display !== this) return;
     this.#events = events;
-    this.redraw();
     const listed = events.filter(({ at }) => at <= view.to);
     byId("events").replaceChildren(...eventItems(listed, view.selected?.id ?? 0, this.select));
     for (const line of document.querySelectorAll("#events .line, #explanation .line")) {
@@ -106,6 +105,7 @@ class Display {
     }
     byId("range").textContent = `${seconds(view.from)} to ${seconds(view.to)} s (${this.run.data.clock})`;
     byId("hint").textContent = this.#hint(listed.length);
+    this.redraw(); // last, because the texts decide how much space the picture has
   }
 
   /** @param {number} count */
@@ -240,7 +240,7 @@ function connectControls() {
   byId("canvas").onpointerdown = onPointerDown;
   byId("canvas").addEventListener("wheel", onWheel, { passive: false });
   document.onkeydown = onKey;
-  new ResizeObserver(() => display?.redraw()).observe(byId("scroller"));
+  new ResizeObserver(() => display?.timeline.isResized() && display.redraw()).observe(byId("scroller"));
 }
 
 /**

@@ -3,7 +3,7 @@
 /**
  * @typedef {{ text: string, event: number, at: number, place: number, isViolation: boolean }} Line
  * @typedef {{ name: string, question: string, word: string, samples: string, remark: string, evidence: Line[] }} Answer
- * @typedef {{ first: number, count: number, from: number, to: number, data: string }} ChunkData
+ * @typedef {{ first: number, count: number, from: number, to: number, element: string }} ChunkData
  * @typedef {{ title: string, logarithmic: boolean, step: number, curves: { name: string, values: number[] }[] }} Chart
  */
 
@@ -114,7 +114,8 @@ export class Run {
 
   /** @param {ChunkData} chunk */
   load(chunk) {
-    const loaded = this.#cache.get(chunk) ?? unpack(chunk.data).then((columns) => this.#toChunk(chunk, columns));
+    const stored = /** @type {HTMLDataElement} */ (document.getElementById(chunk.element));
+    const loaded = this.#cache.get(chunk) ?? unpack(stored.value).then((columns) => this.#toChunk(chunk, columns));
     this.#cache.delete(chunk);
     this.#cache.set(chunk, loaded);
     for (const oldest of [...this.#cache.keys()].slice(0, -MAX_CACHED)) this.#cache.delete(oldest);

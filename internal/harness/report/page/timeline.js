@@ -77,6 +77,12 @@ export class Timeline {
     drawAxis(pen);
   }
 
+  /** Returns whether the picture was last drawn for another size. */
+  isResized() {
+    const { canvas, scroller } = this;
+    return canvas.clientWidth !== scroller.clientWidth || canvas.clientHeight !== scroller.clientHeight;
+  }
+
   #newPen() {
     const { canvas, scroller } = this;
     const [width, height] = [scroller.clientWidth, scroller.clientHeight];
