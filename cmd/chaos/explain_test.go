@@ -34,7 +34,8 @@ func TestFromAFailingCampaignToTheExplanationAndTheTimeline(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(page), "This page draws 1 of 1 finding.")
 
-	code, explained := executeAndCapture(t, append(suggested(t, found, `1 run: .*\n.*\n`), "--max-runs", "10")...)
+	explain := suggested(t, found, `1 run: .*\n.*\n`)
+	code, explained := executeAndCapture(t, append(explain, "--max-runs", "10")...)
 	require.Equal(t, campaign.ExitUnsafe, code)
 	explained = regexp.MustCompile(`(?m)^chaos explain \[.*\n`).ReplaceAllString(explained, "") // the progress
 	require.LessOrEqual(t, strings.Count(explained, "\n"), 30)
@@ -48,8 +49,8 @@ func TestFromAFailingCampaignToTheExplanationAndTheTimeline(t *testing.T) {
 	require.Contains(t, timeline, numbers[len(numbers)-1][1]+" ")
 	require.FileExists(t, "report.html")
 
-	_, whole := executeAndCapture(t, append(suggested(t, found, "--trace\n"), "--max-runs", "0")...)
-	require.Equal(t, []string{"replay", "--seed"}, suggested(t, whole, "more:")[:2], "a run that is not shrunk")
+	_, whole := executeAndCapture(t, append(explain, "--max-runs", "0")...)
+	require.Equal(t, []string{"replay", explain[1]}, suggested(t, whole, "more:")[:2], "a run that is not shrunk")
 	code, _ = executeAndCapture(t, suggested(t, whole, "more:")...)
 	require.Equal(t, campaign.ExitUnsafe, code)
 }
@@ -66,7 +67,7 @@ func TestWrongCallsOfExplanationsAndTracesNameTheMistake(t *testing.T) {
 	require.NoError(t, os.WriteFile("input", []byte("{}"), 0o600))
 	require.NoError(t, os.WriteFile("index.html", []byte("<!doctype html>"), 0o600))
 	for line, want := range map[string]string{
-		"explain":                                       "needs a seed, or a schedule file",
+		"explain":                                       "needs a seed, a run such as rollbacks/14, or a schedule file",
 		"explain 1 --seed 1":                            "give the seed once",
 		"explain 99999999999999999999":                  "is no seed: value out of range",
 		"explain no-such-file":                          "no-such-file",

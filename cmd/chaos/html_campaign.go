@@ -33,7 +33,7 @@ func campaignPage(ctx context.Context, c *campaign.Campaign, r campaign.Result) 
 		page.Paragraphs = append(page.Paragraphs, fmt.Sprintf("The campaign: %s: %s", f.Oracle, f.Message))
 	}
 	if r.Seeds > 0 {
-		page.Tables = append(page.Tables, promisesTable(r), discoveriesTable(r), faultsTable(r), gapsTable(r))
+		page.Tables = append(page.Tables, discoveriesTable(r), promisesTable(r), faultsTable(r), gapsTable(r))
 	}
 	page.Footer = c.Command() + ", with " + page.Footer
 	return page
@@ -67,19 +67,15 @@ func findingsTable(findings []campaign.Finding) report.Table {
 
 func promisesTable(r campaign.Result) report.Table {
 	table := report.Table{
-		Title: "Promises", Header: []string{"oracle", "promise", "failed runs", "checked", ""},
+		Title: "Promises that were checked", Header: []string{"oracle", "promise", "checked", ""},
 		Note: "Each oracle counts the main thing that it checks. Most check other things too, which are not counted.",
 	}
 	if only := r.Campaign.Judge; only != "" {
 		table.Note += fmt.Sprintf(" Only the oracles of --oracle %s are listed.", only)
 	}
-	failed := map[string]int{}
-	for _, f := range r.Failures {
-		failed[f.Oracle]++
-	}
 	for _, check := range r.Checks {
-		if check.Count > 0 || failed[check.Oracle] > 0 {
-			table.Add(check.Oracle, check.Promise, fmt.Sprint(failed[check.Oracle]), fmt.Sprint(check.Count), check.Subject)
+		if check.Count > 0 {
+			table.Add(check.Oracle, check.Promise, fmt.Sprint(check.Count), check.Subject)
 		}
 	}
 	return table

@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/evidence"
+	"lockd/internal/harness/reference"
 	"lockd/schedule"
 )
 
@@ -74,10 +76,13 @@ func TestManualIsComplete(t *testing.T) {
 	schedules, err := os.ReadFile("../../docs/chaos/schedules.md")
 	require.NoError(t, err)
 	manual = append(manual, schedules...)
-	for _, command := range rootCommand().Commands() {
-		require.Contains(t, string(manual), "## chaos "+command.Name())
+	for _, command := range reference.Commands(rootCommand()) {
+		require.Contains(t, string(manual), "## "+command.CommandPath())
 	}
-	for _, object := range []any{campaign.Summary{}, campaign.Failure{}, campaign.Shrunk{}, schedule.Schedule{}, schedule.Strike{}, explored{}, tried{}, triedAnswer{}} {
+	for _, object := range []any{
+		campaign.Summary{}, campaign.Failure{}, campaign.Finding{}, campaign.Discovery{}, evidence.Check{},
+		campaign.Shrunk{}, schedule.Schedule{}, schedule.Strike{}, explored{}, tried{}, triedAnswer{},
+	} {
 		for i := range reflect.TypeOf(object).NumField() {
 			if name, _, _ := strings.Cut(reflect.TypeOf(object).Field(i).Tag.Get("json"), ","); name != "" && name != "-" {
 				require.Contains(t, string(manual), "`"+name+"`")

@@ -51,7 +51,7 @@ func TestALedgerKeepsFailuresAndLeavesOutCancelledSeeds(t *testing.T) {
 	require.Contains(t, out, "ledger: calm/1 failed: durability: it is gone\n    go run ./cmd/chaos replay calm/1")
 	require.Contains(t, out, "this run took 4 seeds from 3 to 6")
 	require.Contains(t, out, "all commits have 7 distinct seeds, 1 failed")
-	require.Equal(t, "4 of 4 seeds passed; the ledger has 1 failure of this commit", verdict.detail)
+	require.Equal(t, "4 of 4 seeds passed; profile default,calm; the ledger has 1 failure of this commit", verdict.detail)
 }
 
 func TestALedgerThatCannotBeSavedEndsTheRun(t *testing.T) {

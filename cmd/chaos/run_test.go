@@ -125,7 +125,7 @@ func TestThePageClaimsOnlyWhatWasCounted(t *testing.T) {
 		}
 		return r
 	})
-	require.Equal(t, [][]string{{"reply", "true", "0", "6", "answers"}}, promisesTable(result).Rows)
+	require.Equal(t, [][]string{{"reply", "true", "6", "answers"}}, promisesTable(result).Rows)
 	require.Equal(t, [][]string{{"loss", "15", "12"}}, faultsTable(result).Rows)
 	require.Contains(t, discoveriesTable(result).Note, "Run 1 of 3 was the last")
 	require.Subset(t, gapsTable(result).Rows, [][]string{

@@ -3,7 +3,6 @@ package campaign
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -79,9 +78,10 @@ func TestTheResultDoesNotDependOnWhichRunEndsFirst(t *testing.T) {
 
 func TestARunCountsOnlyWhatItHasChecked(t *testing.T) {
 	counts := func(profile string, only sim.Oracle) map[sim.Oracle]uint64 {
-		r := RunWorld(sim.Config{Profile: profile, Judge: only, Members: 1, Clients: 2, Duration: 10 * time.Second})
+		world, err := WorldOptions{Profile: profile, Judge: string(only), Nodes: 1}.World(0)
+		require.NoError(t, err)
 		counts := map[sim.Oracle]uint64{}
-		for _, check := range r.Evidence.Checks {
+		for _, check := range RunWorld(world).Evidence.Checks {
 			counts[sim.Oracle(check.Oracle)] = check.Count
 		}
 		return counts
