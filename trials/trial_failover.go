@@ -26,15 +26,18 @@ type LeaderFailure struct {
 var (
 	killed     = LeaderFailure{"kill -9", 600 * time.Millisecond, func(n *Node) error { n.Kill(); return nil }, awaitGrant, startAgain}
 	terminated = LeaderFailure{"SIGTERM", 100 * time.Millisecond, func(n *Node) error { n.Terminate(); return nil }, awaitGrant, startAgain}
-	suspended  = LeaderFailure{"SIGSTOP", time.Second, suspend, awaitOtherLeader, func(_ context.Context, n *Node) error { n.Resume(); return nil }}
+	suspended  = LeaderFailure{"SIGSTOP", time.Second, suspend, awaitOtherLeader, resume}
+	silent     = LeaderFailure{"silence", silenceBound, suspend, awaitGrant, resume} // SIGSTOP, as a caller sees it
 	stalled    = LeaderFailure{"a stalled disk", maxStallRecovery, (*Node).stall, awaitGrantOfOther, func(_ context.Context, n *Node) error { return os.Remove(n.stallFile()) }}
 )
 
 // maxStallRecovery bounds the median time of recovery from a leader whose disk is slow or hangs.
 const maxStallRecovery = time.Second
 
-// LeaderFailures are all of them, the commonest first.
-func LeaderFailures() []LeaderFailure { return []LeaderFailure{killed, terminated, suspended, stalled} }
+// LeaderFailures returns all failures that Failover measures.
+func LeaderFailures() []LeaderFailure {
+	return []LeaderFailure{killed, terminated, suspended, stalled, silent}
+}
 
 // failover is a cluster whose leader has failed, and a client that wants a lock.
 type failover struct {
@@ -92,8 +95,8 @@ const failoverLimit = 30 * time.Second
 // Median is the middle of sorted durations.
 func Median(sorted []time.Duration) time.Duration { return sorted[len(sorted)/2] }
 
-// Failover measures, run by run, how long the cluster takes to recover from each failure: until the first grant or,
-// where the old leader's clients may notice later, until another member leads.
+// Failover measures, run by run, how long the cluster takes to recover from each failure: until the first grant and,
+// for a suspended leader, whose clients notice later, also until another member leads.
 func Failover(ctx context.Context, c *Cluster, runs int, progress io.Writer) ([]FailoverTimes, error) {
 	return c.failovers(ctx, LeaderFailures(), runs, progress)
 }
@@ -176,6 +179,11 @@ func suspend(n *Node) error {
 	if !n.Suspend() {
 		return errors.New("the leader is not stopped")
 	}
+	return nil
+}
+
+func resume(_ context.Context, n *Node) error {
+	n.Resume()
 	return nil
 }
 
