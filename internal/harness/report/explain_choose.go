@@ -27,6 +27,7 @@ var (
 	lastDecided    = offer{90, 6}  // what the entries before a failed assertion of the lock machine have decided
 	namedTogether  = offer{92, 9}  // the events of one kind that name several such things
 	queues         = offer{96, 5}  // who has joined or left the queue of a lock of the violation
+	ofSession      = offer{86, 9}  // the committed commands of one type for a session of the violation
 	majorAtPlace   = offer{78, 6}  // rare events at a server or client of the violation
 	majorAtMachine = offer{66, 30} // the same for a violation of the lock machine
 	anyAtPlace     = offer{66, 4}
@@ -250,11 +251,13 @@ func (c *chooser) offerNamed(id trace.ID, topics []trace.Topic, next func(series
 	for _, at := range indexes {
 		topic := topics[at]
 		s := series{offer: named, topic: at, kind: e.Kind}
-		if isBroad(topic) {
-			s.offer = namedBroadly
-		}
-		if c.ofLocks && e.Kind == trace.Queue && topic.Kind == trace.LockTopic {
+		switch {
+		case c.ofLocks && e.Kind == trace.Queue && topic.Kind == trace.LockTopic:
 			s.offer = queues
+		case e.Kind == trace.Lock && topic.Kind == trace.SessionTopic && commandType.MatchString(e.Text):
+			s.offer, s.word = ofSession, commandType.FindStringSubmatch(e.Text)[1]
+		case isBroad(topic):
+			s.offer = namedBroadly
 		}
 		if slices.Contains(c.places, e.Place) && !isDecision(e) {
 			s.place = e.Place
@@ -266,6 +269,9 @@ func (c *chooser) offerNamed(id trace.ID, topics []trace.Topic, next func(series
 		}
 	}
 }
+
+// commandType matches the type of the command in a sentence about an entry, also of one that is attributed to a caller.
+var commandType = regexp.MustCompile(`.*(?:: |Command:)([A-Z]\w+)\{`)
 
 // messageType matches the first word in the type of the message that a sentence is about: "Lease" in "LeaseReply{".
 var messageType = regexp.MustCompile(`: ([A-Z][a-z]+)\w*\{`)

@@ -137,6 +137,9 @@ func TestAnEventThatNamesSeveralTopicsIsFoundAmongThoseThatNameOne(t *testing.T)
 func TestAViolationAboutALockShowsTheRenewalsOfItsHolder(t *testing.T) {
 	s := newStory()
 	s.commit(1, "Renew{Sessions:[7]}", trace.Event{Kind: trace.LockState, Text: "lock a, after entry 1: holders: session 7"})
+	for index := range 20 {
+		s.commit(2+index, "Release{Session:7}")
+	}
 	s.busy()
 	require.Contains(t, s.explain(t, "lock a has too little time left"), "Renew")
 }

@@ -7,8 +7,12 @@ import (
 	"time"
 )
 
-// maxElements is how many elements of a list are described.
-const maxElements = 4
+// maxElements is how many elements of a list are described. Numbers are short, and are mostly sessions or tokens by
+// which an explanation finds an event, so maxNumbers of them are described.
+const (
+	maxElements = 4
+	maxNumbers  = 16
+)
 
 // Describe writes a value much like %+v does, for any message, command or answer. It leaves out fields that are zero,
 // and the ends of long lists. Name may give a text of its own to any part; it returns "" for the others.
@@ -97,15 +101,19 @@ func (d *describer) fields(v reflect.Value, start int) {
 }
 
 func (d *describer) list(v reflect.Value) {
+	limit := maxElements
+	if v.Len() > 0 && v.Index(0).CanUint() {
+		limit = maxNumbers
+	}
 	d.WriteByte('[')
-	for i := range min(v.Len(), maxElements) {
+	for i := range min(v.Len(), limit) {
 		if i > 0 {
 			d.WriteByte(' ')
 		}
 		d.value(v.Index(i), false)
 	}
-	if v.Len() > maxElements {
-		fmt.Fprintf(d, " +%dmore", v.Len()-maxElements) // as one word, so that the count is not taken for an element
+	if v.Len() > limit {
+		fmt.Fprintf(d, " +%dmore", v.Len()-limit) // as one word, so that the count is not taken for an element
 	}
 	d.WriteByte(']')
 }

@@ -31,6 +31,7 @@ func TestDifferenceNamesOnlyWhatDiffers(t *testing.T) {
 		{lock{Value: []byte("abc")}, lock{Value: []byte("ax")}, `Value has "bc" at byte 1 of 3, and should have "x" at byte 1 of 2`},
 		{&lock{Next: &a}, &lock{Next: &b}, "Next.Name is a, and should be b"},
 		{lock{}, lock{Next: &b}, "Next is absent, and should be {Name:b}"},
+		{nil, []uint64{1, 2, 3, 4, 5}, "it is absent, and should be [1 2 3 4 5]"},
 		{lock{count: 1}, lock{}, "count is 1, and should be 0"},
 		{a, of(), "it is lock{Name:a}, and should be listing{}"},
 		{map[int]int{1: 1, 2: 2}, map[int]int{2: 2, 3: 3}, "element [1] is 1, and should be absent; element [3] is absent, and should be 3"},

@@ -32,7 +32,11 @@ func (j *Judge) checkAnswer(m *process, c *call, answer server.Answer) {
 	if c.stopping && c.traits.Path != operation.Local {
 		j.fail(Reply, "server %d is stopping, and takes a call: %s", m.id, j.describe(c.Request))
 	}
-	if wrong := j.wrongIn(m, c, answer); wrong != "" {
+	switch wrong := j.wrongIn(m, c, answer); {
+	case wrong == "":
+	case c.traits.Path == operation.Read: // the complaint has the wrong fields, and the others would distract
+		j.fail(Reply, "server %d gives a wrong answer to %s: %s", m.id, j.describe(c.Request), wrong)
+	default:
 		j.fail(Reply, "server %d answers %s with %s: %s", m.id, j.brief(c.Request), j.brief(answer), wrong)
 	}
 	j.checkAnswerTime(m, c, answer)

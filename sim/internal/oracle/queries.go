@@ -38,7 +38,7 @@ func (j *Judge) wrongQueryAnswer(m *process, c *call, answer server.Answer) stri
 	}
 	j.hit(probe.QueryCompared)
 	if should := j.answerTo(c.Request, answer); !lockmodel.Same(answer, should) {
-		return "it differs from the model: " + j.difference(answer, should)
+		return "compared with the model, " + j.difference(answer, should)
 	}
 	return ""
 }
