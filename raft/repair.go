@@ -191,8 +191,8 @@ func (n *Node) requestMissing() {
 	}
 }
 
-// requestFromUnknown asks the sender of a pre-vote for what is missing, if requestMissing does not ask it. The damage may
-// have taken every membership with that node, which can't be elected while this member claims a longer log.
+// requestFromUnknown asks the sender of a pre-vote for what is missing, if requestMissing does not ask it. The damage
+// may have taken every membership with that node, which can't be elected while this member claims a longer log.
 func (n *Node) requestFromUnknown(sender ID, incarnation uint64) {
 	if n.logIntact() || n.leader != 0 || has(n.Known(), sender, incarnation) {
 		return
