@@ -12,29 +12,39 @@ type kind uint8
 
 // From timeout on, the kinds let time pass. The messages in flight that are not kept are then lost.
 const (
-	deliver kind = iota // a message arrives
-	repeat              // a message arrives, and stays in flight to arrive again
-	sync                // the disk has finished the oldest record
-	timeout             // an election timeout expires, or the next heartbeat is due
-	silence             // a leader has heard no member for an election timeout
-	propose             // a client's command reaches a leader
-	change              // a leader is asked to change the membership
-	crash               // a member loses power, and restarts
+	deliver  kind = iota // a message arrives
+	repeat               // a message arrives, and stays in flight to arrive again
+	sync                 // the disk has finished the oldest record
+	snapshot             // a member takes a snapshot, and compacts its log
+	timeout              // an election timeout expires, or the next heartbeat is due
+	silence              // a leader has heard no member for an election timeout
+	propose              // a client's command reaches a leader
+	change               // a leader is asked to remove members
+	add                  // a leader is asked to add a learner
+	crash                // a member loses power, and restarts
+	lose                 // it restarts without the end of its log
+	corrupt              // it restarts, and can't read an earlier record or a snapshot
+	tick                 // only while the cluster heals: a part of an election timeout passes
 )
 
-func (k kind) passesTime() bool { return k >= timeout }
+func (k kind) passesTime() bool  { return k >= timeout }
+func (k kind) needsLeader() bool { return k >= silence && k <= add }
+func (k kind) restarts() bool    { return k >= crash && k <= corrupt }
 
 func (k kind) String() string {
-	return [...]string{"deliver", "repeat", "sync", "timeout", "silence", "propose", "change", "crash"}[k]
+	return [...]string{
+		"deliver", "repeat", "sync", "snapshot", "timeout", "silence", "propose", "change", "add", "crash", "lose", "corrupt", "tick",
+	}[k]
 }
 
 // action leads from one state to the next. One member takes it.
 type action struct {
-	kind    kind
-	place   uint8  // the member
-	at      uint8  // deliver and repeat: the position of the message in the network
-	removed group  // change: the members to be removed
-	kept    uint32 // if time passes: a bit for each message that stays in flight; everything: all stay
+	kind  kind
+	place uint8 // the member
+	at    uint8 // deliver and repeat: the position of the message in the network
+	// target is the number of a command, the group to be removed, the place of a learner, or damage (see layout).
+	target uint8
+	kept   uint32 // if time passes: a bit for each message that stays in flight; everything: all stay
 }
 
 const everything = ^uint32(0)
@@ -83,9 +93,13 @@ func next(set uint64) uint64 {
 // group is a set of members: bit n is the member with the ID n.
 type group uint8
 
+func (g group) has(id raft.ID) bool { return g&(1<<id) != 0 }
+
+func (g group) String() string { return fmt.Sprint(g.ids()) }
+
 func (g group) ids() (all []raft.ID) {
-	for n := raft.ID(1); n <= mostNodes; n++ {
-		if g&(1<<n) != 0 {
+	for n := raft.ID(1); n <= maxNodes; n++ {
+		if g.has(n) {
 			all = append(all, n)
 		}
 	}

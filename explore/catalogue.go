@@ -12,6 +12,8 @@ import (
 type catalogue struct {
 	renamings   []renaming
 	members     internTable[*member]
+	layouts     [][]uint64 // of each member whose disk may still be damaged: see diskHistory
+	disks       map[*disk][]uint64
 	messages    internTable[raft.Envelope]
 	histories   internTable[*history]
 	transitions map[transitionKey]*transition
@@ -52,7 +54,10 @@ func fingerprint(content []byte) uint64 {
 }
 
 func newCatalogue(nodes int) *catalogue {
-	return &catalogue{renamings: renamings(nodes), transitions: map[transitionKey]*transition{}, extensions: map[extensionKey]extension{}}
+	return &catalogue{
+		renamings: renamings(nodes), disks: map[*disk][]uint64{},
+		transitions: map[transitionKey]*transition{}, extensions: map[extensionKey]extension{},
+	}
 }
 
 // renamings returns all permutations of the members' IDs. The first one changes nothing.
@@ -76,24 +81,52 @@ func renamings(nodes int) (all []renaming) {
 // fingerprints returns the fingerprint of a value under each renaming. The function write encodes the value.
 func (c *catalogue) fingerprints(write func(dst []byte, rename func(raft.ID) raft.ID) []byte) []uint64 {
 	all := make([]uint64, len(c.renamings))
+	var content []byte
 	for i, name := range c.renamings {
-		all[i] = fingerprint(write(nil, name.of))
+		content = write(content[:0], name.of)
+		all[i] = fingerprint(content)
 	}
 	return all
 }
 
 // member returns the number of a member. The key has the number of its latest pre-vote, which decides which replies the
 // member accepts. The fingerprints do not have it: the world's fingerprint says which messages belong to the pre-vote.
-func (c *catalogue) member(m *member) uint32 {
-	key := binary.AppendUvarint(m.appendState([]byte{'n'}, c.renamings[0].of), m.node.Attempt())
+func (c *catalogue) member(m *member, damageable bool) uint32 {
+	key := appendNumbers(m.appendState([]byte{'n'}, sameID), m.node.Attempt())
+	var layout []uint64
+	if damageable {
+		layout = c.diskHistory(m.disk)
+		key = appendNumbers(key, layout[0])
+	}
 	return c.members.intern(fingerprint(key), m, func() []uint64 {
+		c.layouts = append(c.layouts, layout)
 		return c.fingerprints(func(dst []byte, rename func(raft.ID) raft.ID) []byte { return m.appendState(append(dst, 'n'), rename) })
 	})
 }
 
+// diskHistory returns the fingerprints of all operations on a disk. Two disks with the same log lose different entries
+// with a sector if they were written differently.
+func (c *catalogue) diskHistory(d *disk) []uint64 {
+	all, known := c.disks[d]
+	if known {
+		return all
+	}
+	all = c.fingerprints(func(dst []byte, rename func(raft.ID) raft.ID) []byte {
+		return d.appendState(append(dst, 'd', byte(d.operation.kind), d.operation.target), rename)
+	})
+	if d.previous != nil {
+		earlier := c.diskHistory(d.previous)
+		for name := range all {
+			all[name] += scramble(earlier[name])
+		}
+	}
+	c.disks[d] = all
+	return all
+}
+
 // message returns the number of a message. Its fingerprints leave out the number of a pre-vote, as those of members do.
 func (c *catalogue) message(e raft.Envelope) uint32 {
-	return c.messages.intern(fingerprint(appendEnvelope([]byte{'m'}, e, c.renamings[0].of)), e, func() []uint64 {
+	return c.messages.intern(fingerprint(appendEnvelope([]byte{'m'}, e, sameID)), e, func() []uint64 {
 		plain := e
 		plain.Message = withoutAttempt(e.Message)
 		return c.fingerprints(func(dst []byte, rename func(raft.ID) raft.ID) []byte {
@@ -103,37 +136,18 @@ func (c *catalogue) message(e raft.Envelope) uint32 {
 }
 
 func (c *catalogue) history(h *history) uint32 {
-	return c.histories.intern(fingerprint(h.appendState([]byte{'h'}, c.renamings[0].of)), h, func() []uint64 {
+	return c.histories.intern(fingerprint(h.appendState([]byte{'h'}, sameID)), h, func() []uint64 {
 		return c.fingerprints(func(dst []byte, rename func(raft.ID) raft.ID) []byte { return h.appendState(append(dst, 'h'), rename) })
 	})
-}
-
-// appendState encodes a member and its disk. The disk's content, now and after each unfinished record, is encoded as
-// the node that would start from it.
-func (m *member) appendState(dst []byte, rename func(raft.ID) raft.ID) []byte {
-	dst = m.node.AppendState(dst, rename)
-	disk := m.durable
-	dst = started(m.id(), disk).node.AppendState(dst, rename)
-	for _, record := range m.writing {
-		disk = stored(disk, record)
-		dst = started(m.id(), disk).node.AppendState(dst, rename)
-	}
-	return dst
-}
-
-func appendEnvelope(dst []byte, e raft.Envelope, rename func(raft.ID) raft.ID) []byte {
-	dst = binary.AppendUvarint(dst, uint64(rename(e.From)))
-	dst = binary.AppendUvarint(dst, uint64(rename(e.To)))
-	return raft.AppendMessage(dst, e.Message, rename)
 }
 
 // transitionKey has everything that a member's transition depends on.
 type transitionKey struct {
 	member, message uint32
 	kind            kind
-	command         uint8
-	removed         group
+	target          uint8
 	eager           bool
+	damageable      bool // after the action
 }
 
 // transition is what one action makes of a member. Members and messages are numbers in the catalogue.
@@ -141,7 +155,7 @@ type transition struct {
 	after          uint32
 	sent           []uint32
 	chosen         []choice
-	term           raft.Term // of the member afterwards
+	term           raft.Term // of the member afterwards, as Bounds.Terms counts it
 	affectsHistory bool      // the member leads, or has committed entries
 	silent         bool      // the member is unchanged, and sent nothing
 	wrong          *Violation
@@ -151,7 +165,7 @@ type transition struct {
 func (c *catalogue) transition(why transitionKey) *transition {
 	t, known := c.transitions[why]
 	if !known {
-		s := stimulus{kind: why.kind, command: why.command, removed: why.removed, eager: why.eager}
+		s := stimulus{kind: why.kind, target: why.target, eager: why.eager}
 		if why.kind <= repeat {
 			s.envelope = c.messages.values[why.message]
 		}
@@ -167,12 +181,13 @@ func (c *catalogue) computeTransition(why transitionKey, s stimulus) *transition
 	if out.wrong != nil {
 		return t
 	}
-	t.after, t.term = c.member(after), after.node.Term()
+	t.after, t.term = c.member(after, why.damageable), after.node.Term()%raft.TermGap
 	for _, e := range out.sent {
 		t.sent = append(t.sent, c.message(e))
 	}
 	t.affectsHistory = after.node.Role() == raft.Leader || len(out.chosen) > 0
-	t.silent = c.members.fingerprints[t.after][0] == c.members.fingerprints[why.member][0] && len(t.sent) == 0
+	t.silent = c.members.fingerprints[t.after][0] == c.members.fingerprints[why.member][0] && len(t.sent) == 0 &&
+		(!why.damageable || c.layouts[t.after][0] == c.layouts[why.member][0])
 	return t
 }
 

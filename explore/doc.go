@@ -12,30 +12,38 @@
 //
 // # States and actions
 //
-// A state (world.go) is the members, each with its disk (member.go), the messages in flight, and a history (history.go)
-// of who led which term and what was chosen. The history must not be contradicted even when all members have forgotten
-// it. An action (action.go) happens to one member: a message arrives, the disk finishes a record, a timeout expires, a
-// leader notices that it has heard nobody, a command or another membership is proposed, power is lost and returns.
-// Another kind of action, such as a read, needs a word in that list, a case in member.step and a bound.
+// A state (world.go) is the members (member.go), the messages in flight, and a history (history.go) of who led which
+// term and what was chosen. The history must not be contradicted even when all members have forgotten it. An action
+// (action.go) happens to one member: a message arrives, the disk finishes a record, a snapshot is taken, a timeout
+// expires, a leader notices that it has heard nobody, a command or another membership is proposed, or the member
+// restarts. Another kind of action, such as a read, needs a word in that list, a case in member.step and a bound.
+//
+// Each member's disk (disk.go) is written and recovered by package wal. Before a restart, sectors of its files may be
+// blanked or corrupted (damage.go), and the node gets whatever the real recovery makes of that.
 //
 // The search (search.go) goes level by level, so that the violation it finds first takes the fewest actions. It is
 // shown as a transcript like those in raft/testdata. For that the same actions are played again on nodes that know
-// nothing of the search. If they do not end in the same violation, the explorer reports that it is broken itself.
+// nothing of the search (run.go). If they end differently, the explorer reports that it is broken itself.
 //
 // # Invariants
 //
-// The properties of Raft figure 3, and what this implementation promises beside them (judge.go), must hold in every
-// state, whatever the nodes assert of themselves. Leader completeness looks ahead: a leader must have all that was
-// chosen, and no member may lack any of it that could be elected by what is on the disks of a majority. In Raft that
-// always holds (§5.4.3: a candidate as up to date as a majority is as up to date as one member that acknowledged the
-// entry), and a bug shows an election earlier. Figure 8 of the paper is found at (c), when the entry is taken for
-// chosen, and not at (d), when it is overwritten.
+// The properties of Raft figure 3, and what this implementation promises beside them (invariants.go), must hold in
+// every state, whatever the nodes assert of themselves. A snapshot must be what the chosen entries add up to, and no
+// damage may let a member vote twice in a term.
 //
-// Memberships change on the way, and each member counts votes by the last membership in its own log. So do the judges:
-// the membership in a candidate's log decides whether it would be elected. What was chosen must be on the disks of a
-// quorum of the voters by whom it was counted, and of both halves if their membership was joint. A change removes
-// voters, the leader perhaps among them. The bug of 2015 in changes of single servers takes two leaders, each with a
-// change that the other has not heard of: four nodes, three terms and twenty-six actions.
+// Leader completeness looks ahead: a leader must have all that was chosen, and so must every member that a majority
+// would elect. To learn that, the explorer asks clones of the nodes for their votes, as they are and as they would
+// restart (voter.go). So a bug shows an election earlier: figure 8 of the paper is found at (c), when the entry is
+// taken for chosen, and not at (d), when it is overwritten.
+//
+// Memberships change on the way, and the one in a candidate's log decides whether it would be elected. What was chosen
+// must be on the disks of a quorum of the voters by whom it was counted, and of both halves if their membership was
+// joint. A disk that is known to be damaged still counts. A change removes members, the leader perhaps among them, or
+// adds a learner, which the leader promotes by itself.
+//
+// With Bounds.Heal, each state is also continued without faults, in one fair order of events (heal.go). All members
+// must catch up and commit a command, unless the manual says that their damage needs an operator (stuck.go). The other
+// invariants are checked on that way too, which goes far beyond the bounds.
 //
 // # Why there are so few states
 //
@@ -55,7 +63,7 @@
 // A node compares times with these spans only, so all that its clock says is which of them have passed, and that is in
 // the state. Lost are the states in between: a follower that no longer protects its leader but does not campaign yet,
 // and so a restarted voter that votes again before it would campaign. Cluster time decides nothing in a node. Entries
-// travel and are stored without it, and the simulator checks that it never falls.
+// travel and are stored without it (cluster_time.go), and the simulator checks that it never falls.
 //
 // Pre-votes. The number of a pre-vote only says whether a message belongs to the present one (pre_vote.go).
 //
@@ -64,6 +72,12 @@
 // delivers or loses each message before anything falls due, in any order. Lost are messages that arrive after a
 // timeout, or another action that lets time pass, which came after their sending. Each step of Late brings back more of
 // them.
+//
+// A snapshot has two chunks, and a chunk never overtakes an earlier one to the same member. The second one arrives
+// alone only with Late, when the first is lost.
+//
+// Disks. While damage is still possible, a disk is all that was done to it, because that decides what a sector holds.
+// Afterwards it is what a restart would find. Lost are bugs of the log that depend on more than that.
 //
 // Silent steps. An input that changes nothing and sends nothing is skipped: without that message less can happen, not
 // more.
@@ -82,9 +96,12 @@
 // The lock machine: it has one member and no messages, and every order of a few of its commands is a test of its own
 // (lockfsm/orders_test.go).
 //
-// Snapshots and their chunks, reads, and what a restarted voter asks its leader instead of waiting for its own timeout;
-// learners, and so members that are added; transfers, hints of the transport (Closed, Unreachable), and more than one
-// command in an Append.
+// Reads, leases, transfers, hints of the transport (Closed, Unreachable), and more than one command in an Append. What
+// a restarted or damaged member asks its leader with a ReadIndex, and the transfer of a removed leader, happen only
+// while the cluster heals.
+//
+// Torn writes, the deletion of segments, a crash within an operation of the log, and old copies of a disk: those are
+// left to the simulator.
 //
 // Everything that needs more nodes, terms or commands than the bounds allow: exhausting them proves nothing beyond.
 //

@@ -2,7 +2,8 @@ package explore
 
 import (
 	"bytes"
-	"encoding/binary"
+	"cmp"
+	"slices"
 
 	"lockd/raft"
 )
@@ -10,9 +11,12 @@ import (
 // history has the leaders and the chosen entries of a run. Later events must not contradict them, even if the members
 // have forgotten them.
 type history struct {
-	leaders []raft.ID // by term; zero: no leader yet
-	chosen  []choice  // from the log's first entry on
+	initial raft.Membership
+	leaders []vote   // the winner of each term that has one, sorted by term
+	chosen  []choice // from the log's first entry on
 }
+
+func newHistory(b Bounds) *history { return &history{initial: firstSnapshot(b.Nodes).Membership} }
 
 // choice is an entry that a member has committed, with the term and the voters of its first commit.
 type choice struct {
@@ -26,16 +30,15 @@ func (c *choice) String() string { return raft.DescribeEntries([]raft.Entry{c.en
 // extended returns the history after a member's action, or the invariant that the action violates. If there is nothing
 // to add, it returns the same history.
 func (h *history) extended(after *member, chosen []choice) (*history, *Violation) {
-	status := after.node.Status()
-	next := h
-	if status.Role == raft.Leader && h.leader(status.Term) != status.ID {
-		if other := h.leader(status.Term); other != 0 {
-			return h, violation(Election, "members %d and %d both lead term %d", other, status.ID, status.Term)
+	next, term := h, after.node.Term()
+	if after.node.Role() == raft.Leader && h.leader(term) != after.id() {
+		if other := h.leader(term); other != 0 {
+			return h, violation(Election, "members %d and %d both lead term %d", other, after.id(), term)
 		}
-		next = next.withLeader(status.Term, status.ID)
+		next = next.withLeader(term, after.id())
 	}
 	for _, c := range chosen {
-		news, wrong := next.withChosen(c, status.ID)
+		news, wrong := next.withChosen(c, after.id())
 		if wrong != nil {
 			return h, wrong
 		}
@@ -45,17 +48,19 @@ func (h *history) extended(after *member, chosen []choice) (*history, *Violation
 }
 
 func (h *history) leader(term raft.Term) raft.ID {
-	if int(term) >= len(h.leaders) {
-		return 0
+	for _, l := range h.leaders {
+		if l.term == term {
+			return l.candidate
+		}
 	}
-	return h.leaders[term]
+	return 0
 }
 
 func (h *history) withLeader(term raft.Term, who raft.ID) *history {
-	leaders := make([]raft.ID, max(len(h.leaders), int(term)+1))
-	copy(leaders, h.leaders)
-	leaders[term] = who
-	return &history{leaders: leaders, chosen: h.chosen}
+	next := *h
+	next.leaders = append(slices.Clip(h.leaders), vote{term, who})
+	slices.SortFunc(next.leaders, func(a, b vote) int { return cmp.Compare(a.term, b.term) })
+	return &next
 }
 
 // withChosen adds a committed entry. An entry that is committed again, after a restart, must be the same.
@@ -69,16 +74,32 @@ func (h *history) withChosen(news choice, by raft.ID) (*history, *Violation) {
 			return h, nil
 		}
 	}
-	chosen := append(h.chosen[:len(h.chosen):len(h.chosen)], news)
-	return &history{leaders: h.leaders, chosen: chosen}, nil
+	next := *h
+	next.chosen = append(slices.Clip(h.chosen), news)
+	return &next, nil
+}
+
+func (h *history) hasCommand(data []byte) bool {
+	return slices.ContainsFunc(h.chosen, func(c choice) bool { return bytes.Equal(c.entry.Data, data) })
+}
+
+// snapshotAt returns the position and the membership after the chosen entries up to an index.
+func (h *history) snapshotAt(index raft.Index) raft.Snapshot {
+	s := raft.Snapshot{Index: 1, Term: 1, Membership: h.initial}
+	for i := 0; i < len(h.chosen) && h.chosen[i].entry.Index <= index; i++ {
+		e := h.chosen[i].entry
+		if s.Index, s.Term = e.Index, e.Term; e.Kind == raft.KindMembers {
+			s.Membership = decoded(e)
+		}
+	}
+	return s
 }
 
 // appendState encodes a history, with renamed members. Equal histories have equal bytes.
 func (h *history) appendState(dst []byte, rename func(raft.ID) raft.ID) []byte {
-	number := func(v uint64) { dst = binary.AppendUvarint(dst, v) }
-	number(uint64(len(h.leaders)))
-	for _, id := range h.leaders {
-		number(uint64(rename(id)))
+	dst = appendNumbers(appendMembership(dst, h.initial, rename), uint64(len(h.leaders)))
+	for _, l := range h.leaders {
+		dst = appendNumbers(dst, uint64(l.term), uint64(rename(l.candidate)))
 	}
 	for i := range h.chosen {
 		dst = h.chosen[i].appendState(dst, rename)
@@ -87,21 +108,6 @@ func (h *history) appendState(dst []byte, rename func(raft.ID) raft.ID) []byte {
 }
 
 func (c *choice) appendState(dst []byte, rename func(raft.ID) raft.ID) []byte {
-	number := func(v uint64) { dst = binary.AppendUvarint(dst, v) }
-	membership := func(m raft.Membership) {
-		now, former := voters(m, rename)
-		number(uint64(now))
-		number(uint64(former))
-	}
-	number(uint64(c.entry.Index))
-	number(uint64(c.entry.Term))
-	number(uint64(c.term))
-	membership(c.voters)
-	number(uint64(c.entry.Kind))
-	if c.entry.Kind == raft.KindMembers {
-		membership(decoded(c.entry))
-		return dst
-	}
-	number(uint64(len(c.entry.Data)))
-	return append(dst, c.entry.Data...)
+	dst = appendNumbers(appendMembership(dst, c.voters, rename), uint64(c.term))
+	return appendEntries(dst, []raft.Entry{c.entry}, rename)
 }

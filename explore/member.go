@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -11,19 +12,20 @@ import (
 
 // member is a node with its disk. It is a value: an action does not change it, but returns another one.
 type member struct {
-	node    *raft.Node
-	now     time.Duration // the time on the member's own clock
-	durable raft.Stored
+	voter
+	disk    *disk
 	writing []raft.Record // given to the disk, and not durable yet
+	// process counts the starts since the disk was first damaged. Each draws other nonces, as real processes do.
+	process uint64
 }
 
 // stimulus is the part of an action that the member sees.
 type stimulus struct {
 	kind     kind
 	envelope raft.Envelope // deliver and repeat
-	command  uint8         // propose: the command's number
-	removed  group         // change: the members to be removed
+	target   uint8         // as in the action
 	eager    bool          // the disk finishes every record at once
+	healing  bool          // all messages are sent, also those that the search leaves out
 }
 
 // outcome has what a member did in an action.
@@ -42,34 +44,56 @@ const (
 	electionTimeout = time.Duration(1) << 40
 )
 
+// incarnation is that of every member, so that all are alike.
+const incarnation = 1
+
 // constant is the source of randomness. Timeouts are actions, so their length does not matter.
-type constant struct{}
+type constant uint64
 
-func (constant) Uint64() uint64 { return 0 }
+func (c constant) Uint64() uint64 { return uint64(c) }
 
-// configuration limits an Append to one command, so that entries are sent one at a time.
-func configuration(id raft.ID) raft.Config {
+// configuration limits an Append to one command and a Chunk to one byte, so that these are sent one at a time.
+func configuration(id raft.ID, process uint64) raft.Config {
 	return raft.Config{
-		ID: id, Incarnation: 1, ElectionTimeout: electionTimeout, Heartbeat: heartbeat, Drift: 1, Random: constant{},
-		MaxAppendBytes: 1, MaxInflight: 2, MaxInflightBytes: math.MaxInt, MinInflightBytes: math.MaxInt, MaxUncommittedBytes: math.MaxInt, ChunkBytes: 1,
+		ID: id, Incarnation: incarnation, ElectionTimeout: electionTimeout, Heartbeat: heartbeat, Drift: 1,
+		Random:         constant((process + 1) * uint64(electionTimeout)), // a multiple adds nothing to a timeout
+		MaxAppendBytes: 1, ChunkBytes: 1, MaxInflight: 2,
+		MaxInflightBytes: math.MaxInt, MinInflightBytes: math.MaxInt, MaxUncommittedBytes: math.MaxInt,
 	}
 }
 
-// founder returns an initial member of a new cluster. All are alike.
-func founder(id raft.ID, nodes int) *member {
-	stored := raft.Stored{Term: 1, Snapshot: raft.Snapshot{Index: 1, Term: 1}}
-	for other := raft.ID(1); other <= raft.ID(nodes); other++ {
-		stored.Snapshot.Membership.Members = append(stored.Snapshot.Membership.Members, raft.Member{ID: other, Incarnation: 1})
+// firstSnapshot returns the snapshot with which a cluster of this size is bootstrapped.
+func firstSnapshot(nodes int) raft.Snapshot {
+	s := raft.Snapshot{Index: 1, Term: 1, Data: snapshotData(1, 1)}
+	for place := range nodes {
+		s.Membership.Members = append(s.Membership.Members, raft.Member{ID: id(place), Incarnation: incarnation})
 	}
-	return started(id, stored)
+	return s
 }
 
-func started(id raft.ID, stored raft.Stored) *member {
-	return &member{node: raft.New(configuration(id), stored, 0), durable: stored}
+// snapshotData is the state machine after an entry. It takes two chunks.
+func snapshotData(index raft.Index, term raft.Term) []byte { return []byte{byte(index), byte(term)} }
+
+// initialMembers returns the members of a new cluster, and after them the empty nodes that may be added.
+func initialMembers(b Bounds) (all []*member) {
+	for place := range b.size() {
+		var first raft.Snapshot
+		if place < b.Nodes {
+			first = firstSnapshot(b.Nodes)
+		}
+		all = append(all, started(newDisk(id(place), first), 0))
+	}
+	return all
 }
 
-// id returns the member's ID.
-func (m *member) id() raft.ID { return m.node.Status().ID }
+func started(d *disk, process uint64) *member {
+	return &member{voter: voter{node: raft.New(configuration(d.member, process), d.stored, 0)}, disk: d, process: process}
+}
+
+func (m *member) id() raft.ID { return m.disk.member }
+
+// damaged reports whether the node knows that its log lacks something.
+func (m *member) damaged() bool { return m.node.Hole() != raft.Hole{} }
 
 // take returns the member after an action. The node drains after each input. If one of its assertions fails, it panics,
 // and the result is a violation.
@@ -79,111 +103,135 @@ func (m *member) take(s stimulus) (after *member, out outcome) {
 			after, out.wrong = m, &Violation{Assertion, fmt.Sprint(reason)}
 		}
 	}()
-	if s.kind == crash {
-		return started(m.id(), m.durable), out
+	if s.kind.restarts() {
+		next := m.restart(s)
+		return next, outcome{wrong: checkVoteKept(next.disk)}
 	}
-	next := &member{node: m.node.Clone(), now: m.now, durable: m.durable, writing: m.writing}
+	next := new(*m)
+	next.voter = voter{node: m.node.Clone(), now: m.now}
 	next.act(s, &out)
-	for s.eager && len(next.writing) > 0 {
-		next.act(stimulus{kind: sync}, &out)
+	for s.kind = sync; s.eager && len(next.writing) > 0; {
+		next.act(s, &out)
 	}
-	if out.wrong == nil {
-		out.wrong = judgeTransition(m, next)
+	if out.wrong = cmp.Or(out.wrong, checkTransition(m, next), checkVoteKept(next.disk)); out.wrong == nil {
+		next.node.Check()
+		next.futureDisks() // panics if a node can't start from one of them
 	}
-	next.appendState(nil, sameID) // panics if a node can't start from what its disk may hold now
 	return next, out
 }
 
-func sameID(id raft.ID) raft.ID { return id }
+func (m *member) restart(s stimulus) *member {
+	d, process := m.disk, m.process
+	if s.kind != crash {
+		d = d.after(operation{kind: s.kind, target: s.target})
+	}
+	if process > 0 || d.damaged() {
+		process++
+	}
+	next := started(d, process)
+	next.disk = d.after(operation{kind: crash}) // recovery writes, too
+	return next
+}
+
+// futureDisks returns the disk after each unfinished record.
+func (m *member) futureDisks() (all []*disk) {
+	d := m.disk
+	for _, record := range m.writing {
+		d = d.withRecord(record)
+		all = append(all, d)
+	}
+	return all
+}
 
 // act gives the node one input, and drains it. Entries that are committed then were counted by the membership before
 // it, because a leader changes the membership only after the commit.
 func (m *member) act(s stimulus, out *outcome) {
 	voters := inForce(m)
 	m.step(s, out)
-	m.drain(out, voters)
+	m.drain(s, out, voters)
 }
 
+// step gives the node its input. A leader may refuse a command or a change, which then has no effect.
 func (m *member) step(s stimulus, out *outcome) {
 	switch s.kind {
 	case deliver, repeat:
 		m.node.Step(m.now, raft.Receive{Envelope: atTime(s.envelope, m.node.Clock())})
 	case sync:
 		record := m.writing[0]
-		m.writing = m.writing[1:]
-		m.durable = stored(m.durable, record)
+		m.disk, m.writing = m.disk.withRecord(record), m.writing[1:]
 		out.synced = append(out.synced, record.Sequence)
 		m.node.Step(m.now, raft.Persisted{Sequence: record.Sequence})
+	case snapshot:
+		m.takeSnapshot()
 	case timeout:
-		m.now = max(m.now, m.node.Deadline())
-		m.node.Step(m.now, raft.Timeout{})
+		m.waitUntil(m.node.Deadline())
 	case silence:
-		m.now += electionTimeout
-		m.node.Step(m.now, raft.Timeout{})
+		m.waitUntil(m.now + electionTimeout)
+	case tick:
+		m.waitUntil(m.now + electionTimeout/ticksPerTimeout)
 	case propose:
-		if _, err := m.node.Propose(m.now, command(s.command)); err != nil {
-			panic(err) // it is proposed only to a leader, and there is room
-		}
+		_, _ = m.node.Propose(m.now, command(s.target))
 	case change:
-		_, _ = m.node.Reconfigure(m.now, raft.Change{Remove: s.removed.ids()}) // a refusal changes nothing
+		_, _ = m.node.Reconfigure(m.now, raft.Change{Remove: group(s.target).ids()})
+	case add:
+		_, _ = m.node.Reconfigure(m.now, raft.Change{Add: []raft.Member{{ID: id(s.target), Incarnation: incarnation}}})
 	}
+}
+
+func (m *member) waitUntil(then time.Duration) {
+	m.now = max(m.now, then)
+	m.node.Step(m.now, raft.Timeout{})
+}
+
+// takeSnapshot compacts the log as far as the node allows.
+func (m *member) takeSnapshot() {
+	if m.node.Covered() <= m.node.Latest().Index {
+		return
+	}
+	s := m.node.SnapshotAt(m.node.Covered())
+	s.Data = snapshotData(s.Index, s.Term)
+	m.disk = m.disk.after(operation{kind: snapshot, record: withoutTime(raft.Record{Snapshot: &s})})
+	m.node.Step(m.now, raft.Snapshotted{Snapshot: s})
 }
 
 // command returns a client's command. It is longer than MaxAppendBytes, so each is the last one in its Append.
 func command(number uint8) []byte { return fmt.Appendf(nil, "c%d", number) }
 
 // drain carries out the node's output.
-func (m *member) drain(out *outcome, voters raft.Membership) {
+func (m *member) drain(s stimulus, out *outcome, voters raft.Membership) {
 	var output raft.Output
 	m.node.Drain(&output)
 	for _, e := range entriesAt(output.Commit, 0) {
 		out.chosen = append(out.chosen, choice{e, m.node.Term(), voters})
 	}
 	for _, e := range output.Send {
-		switch e.Message.(type) {
-		case *raft.ReadIndex, *raft.TimeoutNow:
-			continue // reads and transfers are not explored
+		if s.healing || isExplored(e.Message) {
+			out.wrong = cmp.Or(out.wrong, checkPromise(m.disk.stored, e))
+			out.sent = append(out.sent, atTime(e, 0))
 		}
-		if wrong := judgePromise(m.durable, e); wrong != nil && out.wrong == nil {
-			out.wrong = wrong
-		}
-		out.sent = append(out.sent, atTime(e, 0))
 	}
 	if output.Record.Sequence != 0 {
-		output.Record.Entries = entriesAt(output.Record.Entries, 0)
-		out.written = append(out.written, output.Record)
-		m.writing = append(slices.Clip(m.writing), output.Record)
+		record := withoutTime(output.Record)
+		out.written = append(out.written, record)
+		m.writing = append(slices.Clip(m.writing), record)
 	}
 }
 
-// stored returns the disk's content after a record.
-func stored(before raft.Stored, record raft.Record) raft.Stored {
-	after := raft.Stored{Term: record.Term, Vote: record.Vote, Snapshot: before.Snapshot, Entries: before.Entries}
-	if record.Snapshot != nil {
-		after.Snapshot, after.Entries = *record.Snapshot, nil
+// isExplored reports whether the search sends a message. It leaves out reads and transfers.
+func isExplored(message raft.Message) bool {
+	switch message.(type) {
+	case *raft.ReadIndex, *raft.TimeoutNow:
+		return false
 	}
-	if len(record.Entries) > 0 {
-		kept := record.Entries[0].Index - after.Snapshot.Index - 1
-		after.Entries = slices.Concat(after.Entries[:kept], record.Entries)
-	}
-	return after
+	return true
 }
 
-// atTime sets the cluster time of all entries in a message. It is zero in flight, so that states which differ only in
-// time are equal. When the message arrives, it is the receiver's time, because cluster time never falls along a log.
-func atTime(e raft.Envelope, at time.Duration) raft.Envelope {
-	if m, is := e.Message.(*raft.Append); is && len(m.Entries) > 0 {
-		plain := *m
-		plain.Entries = entriesAt(m.Entries, at)
-		e.Message = &plain
+// appendState encodes a member, with its disk as it is now and after each unfinished record.
+func (m *member) appendState(dst []byte, rename func(raft.ID) raft.ID) []byte {
+	dst = appendNumbers(m.node.AppendState(dst, rename), m.process)
+	dst = m.disk.appendState(dst, rename)
+	for _, d := range m.futureDisks() {
+		dst = d.appendState(dst, rename)
 	}
-	return e
-}
-
-func entriesAt(entries []raft.Entry, at time.Duration) []raft.Entry {
-	plain := slices.Clone(entries)
-	for i := range plain {
-		plain[i].Time = at
-	}
-	return plain
+	return dst
 }

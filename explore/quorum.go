@@ -27,7 +27,7 @@ func inForce(m *member) raft.Membership {
 			return decoded(entries[i])
 		}
 	}
-	return m.durable.Snapshot.Membership
+	return m.node.Latest().Membership
 }
 
 // decoded returns the membership in an entry.
@@ -39,9 +39,9 @@ func decoded(e raft.Entry) raft.Membership {
 	return m
 }
 
-// voters returns both halves of a membership, with renamed members.
-func voters(m raft.Membership, rename func(raft.ID) raft.ID) (now, former group) {
-	return set(m.Members, rename), set(m.Former, rename)
+// groups returns the voters, the former voters and the learners of a membership, with renamed members.
+func groups(m raft.Membership, rename func(raft.ID) raft.ID) [3]group {
+	return [...]group{set(m.Members, rename), set(m.Former, rename), set(m.Learners, rename)}
 }
 
 func set(list []raft.Member, rename func(raft.ID) raft.ID) (all group) {

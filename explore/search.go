@@ -1,8 +1,10 @@
 package explore
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"lockd/raft"
@@ -17,6 +19,12 @@ type Report struct {
 	Unfinished bool // the time limit ended the search
 	Violation  *Violation
 	Transcript string // the shortest way to the violation
+
+	// With Bounds.Heal, Healed and Stuck count the different clusters, without their messages in flight, that have healed,
+	// and that wait for an operator as the manual says.
+	Healed, Stuck int
+	// Unused names the kinds of action that the bounds allow, but that no state has offered, separated by commas.
+	Unused string
 }
 
 // Explore checks every state that the cluster can reach within the bounds, in order of the number of actions. The
@@ -53,15 +61,18 @@ func ExploreWithProgress(b Bounds, limit time.Duration, progress func(states, de
 // search is a breadth-first search: a level has all states that take the same number of actions.
 type search struct {
 	bounds    Bounds
+	limits    counts
+	used      [len(counts{})]bool // by kind
 	catalogue *catalogue
 	seen      map[uint64]struct{}
+	healed    map[uint64]struct{}
 	origins   []origin // of each state, in the order in which they were found
 	frontier  []uint32 // the encoded worlds of this level
 	next      []uint32 // the encoded worlds of the next level
 	first     int      // the number of the frontier's first world
 	report    Report
 	removals  []group
-	members   []*member // scratch space of judge
+	members   []*member // scratch space of check
 	child     world     // scratch space of try
 }
 
@@ -72,12 +83,15 @@ type origin struct {
 }
 
 func newSearch(b Bounds) *search {
-	s := &search{bounds: b, catalogue: newCatalogue(b.Nodes), seen: map[uint64]struct{}{}, removals: removals(b.Nodes, b.Removed)}
-	var w world
-	for i := range b.Nodes {
-		w.members = append(w.members, s.catalogue.member(founder(id(i), b.Nodes)))
+	s := &search{
+		bounds: b, limits: b.limits(), catalogue: newCatalogue(b.size()), removals: removals(b.size(), b.Removed),
+		seen: map[uint64]struct{}{}, healed: map[uint64]struct{}{},
 	}
-	w.history = s.catalogue.history(&history{})
+	var w world
+	for _, m := range initialMembers(b) {
+		w.members = append(w.members, s.catalogue.member(m, s.limits.damageable(&w.spent)))
+	}
+	w.history = s.catalogue.history(newHistory(b))
 	s.add(&w, origin{})
 	s.frontier, s.next = s.next, nil
 	return s
@@ -85,7 +99,7 @@ func newSearch(b Bounds) *search {
 
 // add puts a new world into the next level. It returns false if the world was found before.
 func (s *search) add(w *world, from origin) bool {
-	key := s.catalogue.fingerprint(w, &s.bounds)
+	key := s.key(w)
 	if _, known := s.seen[key]; known {
 		return false
 	}
@@ -96,13 +110,19 @@ func (s *search) add(w *world, from origin) bool {
 }
 
 // clockInterval is the number of worlds that are expanded between two checks of the time limit.
-const clockInterval = 1024
+const clockInterval = 128
 
 // run expands level after level, until the search ends.
 func (s *search) run(enough func() bool) {
 	for s.report.Depth < s.bounds.Depth && !s.report.Exhausted && s.level(enough) {
 	}
-	s.report.States = len(s.origins)
+	var unused []string
+	for k, limit := range s.limits {
+		if limit > 0 && !s.used[k] {
+			unused = append(unused, kind(k).String())
+		}
+	}
+	s.report.States, s.report.Unused = len(s.origins), strings.Join(unused, ", ")
 }
 
 // level expands every world of the frontier, and makes the next frontier from the worlds that this finds. It returns
@@ -115,7 +135,7 @@ func (s *search) level(enough func() bool) bool {
 			s.report.Unfinished = true
 			return false
 		}
-		row = w.decode(s.bounds.Nodes, row)
+		row = w.decode(s.bounds.size(), row)
 		if s.expand(&w, uint32(number)); s.report.Violation != nil {
 			return false
 		}
@@ -129,12 +149,12 @@ func (s *search) level(enough func() bool) bool {
 // expand tries every action that is possible in a world.
 func (s *search) expand(w *world, number uint32) {
 	for i, m := range w.network {
-		if slices.Contains(w.network[:i], m) {
-			continue // an equal message was delivered already
+		if slices.Contains(w.network[:i], m) || s.overtakesChunk(w, m) { // of equal messages, one is enough
+			continue
 		}
 		to := uint8(s.catalogue.messages.values[m].To - 1)
 		s.try(w, number, action{kind: deliver, place: to, at: uint8(i)})
-		if int(w.spent.duplicates) < s.bounds.Duplicates {
+		if s.limits.allow(repeat, &w.spent) {
 			s.try(w, number, action{kind: repeat, place: to, at: uint8(i)})
 		}
 	}
@@ -146,37 +166,69 @@ func (s *search) expand(w *world, number uint32) {
 		}
 	}
 	for place := range w.members {
+		if s.limits.allow(snapshot, &w.spent) {
+			s.try(w, number, action{kind: snapshot, place: uint8(place)})
+		}
 		s.pass(w, number, place, unfinished)
 	}
 }
 
+// overtakesChunk reports whether a message is a chunk of a snapshot, and an earlier chunk is on the same way. The leader
+// sends both again if they arrive out of order, so that could go on for ever.
+func (s *search) overtakesChunk(w *world, message uint32) bool {
+	e := &s.catalogue.messages.values[message]
+	chunk, is := e.Message.(*raft.Chunk)
+	return is && slices.ContainsFunc(w.network, func(m uint32) bool {
+		other := &s.catalogue.messages.values[m]
+		earlier, is := other.Message.(*raft.Chunk)
+		return is && other.From == e.From && other.To == e.To && earlier.Term == chunk.Term &&
+			cmp.Or(cmp.Compare(earlier.Round, chunk.Round), cmp.Compare(earlier.Offset, chunk.Offset)) < 0
+	})
+}
+
 // pass tries the actions of one member that let time pass. At most Late messages and unfinished records may be left
-// then. A crash loses the unfinished records of its member, so they do not count.
+// then. A restart loses the unfinished records of its member, so they do not count.
 func (s *search) pass(w *world, number uint32, place, unfinished int) {
 	m := s.catalogue.members.values[w.members[place]]
 	leads := m.node.Role() == raft.Leader
-	for _, k := range [...]kind{timeout, silence, propose, change, crash} {
+	for k := timeout; k <= corrupt; k++ {
 		waiting := unfinished
-		if k == crash {
+		if k.restarts() {
 			waiting -= len(m.writing)
 		}
-		if !s.bounds.allow(k, w.spent) || waiting > s.bounds.Late || !leads && (k == silence || k == propose || k == change) {
+		if !s.limits.allow(k, &w.spent) || waiting > s.bounds.Late || k.needsLeader() && !leads {
 			continue
 		}
 		for _, set := range keep(len(w.network), s.bounds.Late-waiting) {
-			for _, gone := range s.removalsFor(k) {
-				s.try(w, number, action{kind: k, place: uint8(place), removed: gone, kept: set})
-			}
+			s.tryTargets(w, number, action{kind: k, place: uint8(place), kept: set}, m)
 		}
 	}
 }
 
-// removalsFor returns the sets of members that an action may remove: for all but a membership change, the empty one.
-func (s *search) removalsFor(k kind) []group {
-	if k == change {
-		return s.removals
+// tryTargets tries an action of the member m with each target that it can have.
+func (s *search) tryTargets(w *world, number uint32, a action, m *member) {
+	try := func(target int) {
+		a.target = uint8(target)
+		s.try(w, number, a)
 	}
-	return []group{0}
+	switch a.kind {
+	case propose:
+		try(int(w.spent[propose]) + 1)
+	case change:
+		for _, set := range s.removals {
+			try(int(set))
+		}
+	case add:
+		for place := range w.members {
+			try(place)
+		}
+	case lose, corrupt:
+		for target := range m.disk.layout.targets(a.kind) {
+			try(target)
+		}
+	default:
+		try(0)
+	}
 }
 
 // try takes an action, and checks the world that it leads to.
@@ -192,6 +244,7 @@ func (s *search) try(w *world, number uint32, a action) {
 	if t.term > s.bounds.Terms || t.silent {
 		return
 	}
+	s.used[a.kind] = true
 	from := origin{number, a}
 	if t.wrong != nil {
 		s.fail(from, t.wrong)
@@ -210,35 +263,56 @@ func (s *search) try(w *world, number uint32, a action) {
 	}
 	c.spent = w.spent.after(a.kind)
 	c.network = stillInFlight(c.network[:0], w.network, a)
-	if a.kind == crash {
+	if a.kind.restarts() {
 		s.catalogue.forgetPreVotes(c.network, id(a.place))
 	}
 	c.network = append(c.network, t.sent...)
 	if s.add(c, from) {
-		s.judge(c, from)
+		s.check(c, from)
 	}
 }
 
 // transitionKey returns the key of the transition that an action causes.
 func (s *search) transitionKey(w *world, a action) transitionKey {
-	why := transitionKey{member: w.members[a.place], kind: a.kind, removed: a.removed, eager: s.bounds.eager(w.spent)}
-	switch a.kind {
-	case deliver, repeat: // for the member, they are the same
+	why := transitionKey{
+		member: w.members[a.place], kind: a.kind, target: a.target,
+		eager: s.limits.eager(&w.spent), damageable: s.limits.damageable(new(w.spent.after(a.kind))),
+	}
+	if a.kind <= repeat { // for the member, they are the same
 		why.message, why.kind = w.network[a.at], deliver
-	case propose:
-		why.command = w.spent.proposals + 1
 	}
 	return why
 }
 
-func (s *search) judge(w *world, from origin) {
+func (s *search) check(w *world, from origin) {
 	s.members = s.members[:0]
 	for _, m := range w.members {
 		s.members = append(s.members, s.catalogue.members.values[m])
 	}
-	if wrong := judge(s.members, s.catalogue.histories.values[w.history]); wrong != nil {
+	wrong := checkCluster(s.members, s.catalogue.histories.values[w.history])
+	if wrong == nil && s.bounds.Heal {
+		wrong = s.checkHealing(w)
+	}
+	if wrong != nil {
 		s.fail(from, wrong)
 	}
+}
+
+// checkHealing heals the members of a world, unless that was done for another world with the same ones.
+func (s *search) checkHealing(w *world) *Violation {
+	key := s.catalogue.fingerprint(&world{members: w.members, history: w.history}, false)
+	if _, known := s.healed[key]; known {
+		return nil
+	}
+	s.healed[key] = struct{}{}
+	r := run{members: s.members, history: s.catalogue.histories.values[w.history]}
+	stuck, wrong := r.heal()
+	if stuck {
+		s.report.Stuck++
+	} else if wrong == nil {
+		s.report.Healed++
+	}
+	return wrong
 }
 
 // fail ends the search with a violation, and the action that led to it.

@@ -28,12 +28,18 @@ func TestSmallBoundsAreExhausted(t *testing.T) {
 		{Bounds{Nodes: 2, Depth: 100, Terms: 3, Changes: 2, Removed: 1, Timeouts: 3}, 736},
 		{Bounds{Nodes: 3, Depth: 100, Terms: 2, Changes: 1, Removed: 2, Crashes: 1, Timeouts: 1}, 2844},
 		{Bounds{Nodes: 4, Depth: 100, Terms: 2, Changes: 1, Removed: 1, Timeouts: 1}, 2014},
+		{Bounds{Nodes: 3, Depth: 100, Terms: 2, Proposals: 1, Changes: 1, Removed: 1, Timeouts: 1}, 5499},
+		{Bounds{Nodes: 3, Depth: 100, Terms: 2, Proposals: 1, Snapshots: 1, Timeouts: 1}, 1954},
+		{Bounds{Nodes: 3, Depth: 100, Terms: 2, Proposals: 1, LostRecords: 1, Timeouts: 1}, 536},
+		{Bounds{Nodes: 2, Depth: 100, Terms: 2, Proposals: 1, Learners: 1, Timeouts: 1}, 49812},
+		{Bounds{Nodes: 3, Depth: 100, Terms: 2, Proposals: 1, Corruptions: 1, Timeouts: 1}, 11692},
 	} {
 		report, err := Explore(small.bounds, time.Hour)
 		require.NoError(t, err)
 		require.Nil(t, report.Violation, "%+v", small.bounds)
 		require.True(t, report.Exhausted, "%+v", small.bounds)
 		require.Equal(t, small.states, report.States, "%+v", small.bounds)
+		require.Empty(t, report.Unused, "%+v", small.bounds)
 	}
 }
 
@@ -53,6 +59,16 @@ func TestAnUnfinishedSearchSaysSo(t *testing.T) {
 	b.Nodes = 6
 	_, err = Explore(b, time.Hour)
 	require.ErrorContains(t, err, "not of 6")
+
+	b.Nodes, b.Learners = 5, 1
+	_, err = Explore(b, time.Hour)
+	require.ErrorContains(t, err, "at most 5 together")
+}
+
+func TestActionsThatWereNeverPossibleAreNamed(t *testing.T) {
+	report, err := Explore(Bounds{Nodes: 3, Depth: 100, Terms: 1, Proposals: 1, Snapshots: 1, Timeouts: 1}, time.Hour)
+	require.NoError(t, err)
+	require.Equal(t, "snapshot, propose", report.Unused)
 }
 
 // rough has a few of all actions.
@@ -63,7 +79,7 @@ func states(s *search) (found []world) {
 	for {
 		for row := slices.Clone(s.frontier); len(row) > 0; {
 			var w world
-			row = w.decode(s.bounds.Nodes, row)
+			row = w.decode(s.bounds.size(), row)
 			found = append(found, w)
 		}
 		if s.report.Depth == s.bounds.Depth || !s.level(func() bool { return false }) {
@@ -87,6 +103,11 @@ func TestFoldingLosesNoChange(t *testing.T) {
 	foldingLosesNothing(t, Bounds{Nodes: 3, Depth: 100, Terms: 2, Changes: 2, Removed: 2, Timeouts: 1})
 }
 
+// It also holds if disks are damaged.
+func TestFoldingLosesNoDamage(t *testing.T) {
+	foldingLosesNothing(t, Bounds{Nodes: 3, Depth: 10, Terms: 2, Snapshots: 1, LostRecords: 1, Corruptions: 1, Timeouts: 1})
+}
+
 // One change may remove any member, or any set of members up to the bound.
 func TestRemovals(t *testing.T) {
 	require.Equal(t, []group{0b0010, 0b0100, 0b1000}, removals(3, 1))
@@ -104,7 +125,7 @@ func foldingLosesNothing(t *testing.T, b Bounds) {
 		found := map[uint64]struct{}{}
 		for _, w := range worlds {
 			if !handsOver(&w, from) {
-				found[folded.catalogue.fingerprint(translated(&w, from, folded.catalogue), &b)] = struct{}{}
+				found[folded.key(translated(&w, from, folded.catalogue, folded.limits.damageable(&w.spent)))] = struct{}{}
 			}
 		}
 		return found
@@ -121,10 +142,10 @@ func handsOver(w *world, c *catalogue) bool {
 }
 
 // translated returns the same world with the numbers of another catalogue.
-func translated(w *world, from, to *catalogue) *world {
+func translated(w *world, from, to *catalogue, damageable bool) *world {
 	t := &world{spent: w.spent, history: to.history(from.histories.values[w.history])}
 	for _, m := range w.members {
-		t.members = append(t.members, to.member(from.members.values[m]))
+		t.members = append(t.members, to.member(from.members.values[m], damageable))
 	}
 	for _, m := range w.network {
 		t.network = append(t.network, to.message(from.messages.values[m]))
@@ -133,23 +154,30 @@ func translated(w *world, from, to *catalogue) *world {
 }
 
 // The catalogue agrees with real nodes: a replay of each path ends in the state that the search has found.
+// After the last damage the search takes disks for one if a restart finds the same on them, and the replay does not.
 func TestEachPathLeadsToItsState(t *testing.T) {
-	s := newSearch(rough)
+	eachPathLeadsToItsState(t, rough)
+	eachPathLeadsToItsState(t, Bounds{Nodes: 2, Depth: 14, Terms: 3, Proposals: 1, Snapshots: 1, LostRecords: 1, Corruptions: 1, Timeouts: 2})
+}
+
+func eachPathLeadsToItsState(t *testing.T, b Bounds) {
+	s, first := newSearch(b), newRun(b)
 	worlds := states(s)
 	require.Len(t, s.origins, len(worlds))
 	for n := 0; n < len(worlds); n += 11 {
-		played := newReplayer(rough)
+		played := &run{limits: s.limits, members: slices.Clone(first.members), history: first.history, transcript: newTranscript(b)}
 		for _, a := range s.pathTo(n) {
 			require.Nil(t, played.step(a))
 		}
-		w := &world{spent: played.spent, history: s.catalogue.history(played.history), network: []uint32{}}
+		w := &world{spent: played.spent, history: s.catalogue.history(played.history)}
+		damageable := s.limits.damageable(&w.spent)
 		for _, m := range played.members {
-			w.members = append(w.members, s.catalogue.member(m))
+			w.members = append(w.members, s.catalogue.member(m, damageable))
 		}
 		for _, e := range played.network {
 			w.network = append(w.network, s.catalogue.message(e))
 		}
-		require.Equal(t, &worlds[n], w, "%s", played.text.String())
+		require.Equal(t, translated(&worlds[n], s.catalogue, s.catalogue, damageable), w, "%s", played.transcript)
 	}
 }
 
@@ -157,15 +185,15 @@ func TestEachPathLeadsToItsState(t *testing.T) {
 // no member has a bug. The search finds the violation, with the fewest actions that an election takes.
 func TestPlantedBugIsFound(t *testing.T) {
 	b := Bounds{Nodes: 3, Depth: 30, Terms: 2, Timeouts: 3}
-	elected := newReplayer(b)
+	elected := newRun(b)
 	elected.elect(t, 1, 2)
-	elected.members[1] = founder(2, 3)
+	elected.members[1] = initialMember(2)
 	elected.network = nil
 
 	s := newSearch(b)
 	w := &world{history: s.catalogue.history(elected.history)}
 	for _, m := range elected.members {
-		w.members = append(w.members, s.catalogue.member(m))
+		w.members = append(w.members, s.catalogue.member(m, false))
 	}
 	s.origins = nil // the search begins here
 	require.True(t, s.add(w, origin{}))
@@ -177,7 +205,7 @@ func TestPlantedBugIsFound(t *testing.T) {
 }
 
 // elect lets a member win an election with the vote of another one, and delivers nothing else.
-func (s *replayer) elect(t *testing.T, candidate, voter raft.ID) {
+func (s *run) elect(t *testing.T, candidate, voter raft.ID) {
 	require.Nil(t, s.step(action{kind: timeout, place: uint8(candidate - 1), kept: everything}))
 	for s.members[candidate-1].node.Role() != raft.Leader {
 		s.deliver(t, candidate, voter)
@@ -185,7 +213,7 @@ func (s *replayer) elect(t *testing.T, candidate, voter raft.ID) {
 }
 
 // deliver delivers the latest message between two members.
-func (s *replayer) deliver(t *testing.T, a, b raft.ID) {
+func (s *run) deliver(t *testing.T, a, b raft.ID) {
 	for at := len(s.network) - 1; at >= 0; at-- {
 		if e := s.network[at]; e.From == a && e.To == b || e.From == b && e.To == a {
 			require.Nil(t, s.step(action{kind: deliver, place: uint8(e.To - 1), at: uint8(at)}))
@@ -197,12 +225,12 @@ func (s *replayer) deliver(t *testing.T, a, b raft.ID) {
 
 // Transcripts look like those of raft/testdata.
 func TestTranscript(t *testing.T) {
-	s := newReplayer(Bounds{Nodes: 3, Crashes: 1})
+	s := newRun(Bounds{Nodes: 3, Crashes: 1})
 	require.Nil(t, s.step(action{kind: timeout, place: 0}))
 	s.deliver(t, 1, 2)
 	s.deliver(t, 1, 2)
 	require.Nil(t, s.step(action{kind: crash, place: 0}))
-	s.writeLogs()
+	s.transcript.writeLogs(s.members)
 	require.Equal(t, `> cluster 3
 
 > timeout 1
@@ -224,17 +252,17 @@ func TestTranscript(t *testing.T) {
      4  2 has on its disk term 1, vote 0 and nothing
      4  3 has 1/1, then nothing; committed up to 1
      4  3 has on its disk term 1, vote 0 and nothing
-`, s.text.String())
+`, s.transcript.String())
 }
 
 // The transcript of a change names the removed members. A leader that was removed leads until the change is committed.
 func TestTranscriptOfAChange(t *testing.T) {
-	s := newReplayer(Bounds{Nodes: 2})
+	s := newRun(Bounds{Nodes: 2})
 	s.elect(t, 1, 2)
 	s.deliver(t, 1, 2)
 	s.deliver(t, 1, 2)
-	s.text.Reset()
-	require.Nil(t, s.step(action{kind: change, place: 0, removed: 0b010}))
+	s.transcript.Reset()
+	require.Nil(t, s.step(action{kind: change, place: 0, target: 0b010}))
 	for range 4 {
 		s.deliver(t, 1, 2)
 	}
@@ -256,7 +284,7 @@ func TestTranscriptOfAChange(t *testing.T) {
     11  2 has #4 on disk
     12  2 -> 1  Appended term=2 match=4
     12  1 commits 4/2:{2'1}
-`, s.text.String())
+`, s.transcript.String())
 	require.Equal(t, raft.ID(2), s.members[0].node.Status().Transfer)
 	for _, e := range s.network {
 		require.IsType(t, &raft.Append{}, e.Message, "what it tells its successor never arrives")

@@ -27,13 +27,14 @@ func exploreCommand() *cobra.Command {
 		Short: "Check every state that a few Raft nodes can reach within bounds",
 		Long: `Check every state that a few Raft nodes can reach within bounds.
 
-The nodes are the real consensus core, without the rest of the service. Every order of events is tried. States that were
-visited before are skipped, and so are those that differ only in the nodes' numbers. In each state the invariants of
-Raft must hold. If one does not, a transcript shows the fewest actions that lead there.
+The nodes are the real consensus core and its log, without the rest of the service. Every order of events is tried. In
+each state the invariants of Raft must hold. If one does not, a transcript shows the fewest actions that lead there.
+Each bound multiplies the states, so lower --timeouts when you raise another one.
 
-The exit code is 0 if all states within the bounds, or within the depth, are safe, 1 if one is unsafe, and 4 if the time
-ran out.`,
-		Args: cobra.NoArgs,
+The exit code is 0 if all states within the bounds, or within the depth, are safe, 1 if one is unsafe, 2 if one does
+not heal, and 4 if the time ran out.`,
+		Example: "chaos explore --timeouts 1 --corruptions 1 --heal",
+		Args:    cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error {
 			if err := x.bounds.Check(); err != nil {
 				return err
@@ -60,6 +61,11 @@ func (x *exploration) flags(flags *pflag.FlagSet) {
 	flags.IntVar(&b.Duplicates, "duplicates", 0, "maximum number of messages that are delivered twice")
 	flags.IntVar(&b.Crashes, "crashes", 0, "maximum number of power losses, which discard what is not durable; with 0, records are durable immediately")
 	flags.IntVar(&b.Timeouts, "timeouts", 4, "maximum total number of election timeouts, heartbeats and quorum checks, over all members")
+	flags.IntVar(&b.Snapshots, "snapshots", 0, "maximum number of snapshots with which members compact their logs")
+	flags.IntVar(&b.Learners, "learners", 0, "number of further nodes that a leader may add; at most 5 together with --nodes")
+	flags.IntVar(&b.LostRecords, "lost-records", 0, "maximum number of restarts without the last records of the log, which may hold a vote")
+	flags.IntVar(&b.Corruptions, "corruptions", 0, "maximum number of restarts with an unreadable snapshot, or an unreadable record before the last one")
+	flags.BoolVar(&b.Heal, "heal", false, "also check that the cluster recovers from every state once the faults stop; this is much slower")
 	flags.DurationVar(&x.limit, "time-limit", 5*time.Minute, "stop the search after this much wall-clock time")
 	flags.StringVar(&x.json, "json", "", "also write the result to this `file`, as JSON")
 }
@@ -70,6 +76,8 @@ type explored struct {
 	Steps     int                `json:"steps"`
 	Depth     int                `json:"depth"`
 	Exhausted bool               `json:"exhausted"`
+	Healed    int                `json:"healed"`
+	Stuck     int                `json:"stuck"`
 	Failed    []campaign.Failure `json:"failed"`
 	CPU       float64            `json:"cpu_seconds"`
 	Wall      float64            `json:"wall_seconds"`
@@ -89,9 +97,18 @@ func (x *exploration) run(out io.Writer) error {
 	fmt.Fprint(out, report.Transcript)
 	fmt.Fprintf(out, "%d states in %.1fs (%.1f CPU seconds), %.0f states a second\n", report.States, wall.Seconds(), cpu.Seconds(),
 		float64(report.States)/max(wall.Seconds(), 0.001))
+	if x.bounds.Heal {
+		fmt.Fprintf(out, "%d different clusters healed, and %d have damage that needs an operator\n", report.Healed, report.Stuck)
+	}
+	if report.Unused != "" && report.Violation == nil {
+		fmt.Fprintf(out, "allowed, but possible in no state that was checked: %s\n", report.Unused)
+	}
 	verdict.explain("%s", conclusion(report))
 	code := explorationCode(report)
-	result := explored{States: report.States, Steps: report.Steps, Depth: report.Depth, Exhausted: report.Exhausted, Failed: x.failures(report), CPU: cpu.Seconds(), Wall: wall.Seconds(), Code: code}
+	result := explored{
+		States: report.States, Steps: report.Steps, Depth: report.Depth, Exhausted: report.Exhausted,
+		Healed: report.Healed, Stuck: report.Stuck, Failed: x.failures(report), CPU: cpu.Seconds(), Wall: wall.Seconds(), Code: code,
+	}
 	return exitWithWorst(code, writeReport(x.json, func(file io.Writer) error { return writeJSON(result, file) }))
 }
 
@@ -112,19 +129,38 @@ func conclusion(r explore.Report) string {
 func explorationCode(r explore.Report) int {
 	switch {
 	case r.Violation != nil:
-		return campaign.ExitUnsafe
+		return campaign.ExitOfVerdict(verdictOfViolation(r.Violation))
 	case r.Unfinished:
 		return campaign.ExitUnknown
 	}
 	return campaign.ExitPass
 }
 
+func verdictOfViolation(v *explore.Violation) sim.Verdict {
+	if v.Invariant == explore.Liveness {
+		return sim.Stuck
+	}
+	return sim.Unsafe
+}
+
 func (x *exploration) failures(r explore.Report) []campaign.Failure {
 	if r.Violation == nil {
 		return nil
 	}
-	b := x.bounds
-	command := fmt.Sprintf("go run ./cmd/chaos explore --nodes %d --depth %d --terms %d --late %d --proposals %d --changes %d --removed %d --duplicates %d --crashes %d --timeouts %d",
-		b.Nodes, b.Depth, b.Terms, b.Late, b.Proposals, b.Changes, b.Removed, b.Duplicates, b.Crashes, b.Timeouts)
-	return []campaign.Failure{{Verdict: sim.Unsafe.String(), Oracle: string(r.Violation.Invariant), Message: r.Violation.Message, Command: command}}
+	return []campaign.Failure{{Verdict: verdictOfViolation(r.Violation).String(), Oracle: string(r.Violation.Invariant), Message: r.Violation.Message, Command: x.command()}}
+}
+
+// command returns the command that repeats the search.
+func (x *exploration) command() string {
+	var same exploration
+	flags := pflag.NewFlagSet("", pflag.PanicOnError)
+	same.flags(flags)
+	same.bounds = x.bounds
+	command := "go run ./cmd/chaos explore"
+	flags.VisitAll(func(f *pflag.Flag) {
+		if f.Value.String() != f.DefValue {
+			command += fmt.Sprintf(" --%s=%s", f.Name, f.Value)
+		}
+	})
+	return command
 }

@@ -32,11 +32,14 @@ func TestExplorationThatFails(t *testing.T) {
 	found := explore.Report{States: 5, Depth: 2, Unfinished: true, Violation: &explore.Violation{Invariant: explore.Durability, Message: "gone"}}
 	require.Equal(t, campaign.ExitUnsafe, explorationCode(found))
 	require.Equal(t, "durability: gone, after 3 actions", conclusion(found))
-	x := exploration{bounds: explore.Bounds{Nodes: 3, Depth: 9, Terms: 2}}
+	x := exploration{bounds: explore.Bounds{Nodes: 3, Depth: 9, Terms: 4, Removed: 1, Timeouts: 4, Corruptions: 2, Heal: true}}
 	content, err := json.Marshal(explored{Failed: x.failures(found), CPU: 1.5})
 	require.NoError(t, err)
 	var read campaign.Summary
 	require.NoError(t, json.Unmarshal(content, &read))
 	require.Equal(t, "durability", read.Failed[0].Oracle)
-	require.Contains(t, x.failures(found)[0].Command, "--depth 9 --terms 2")
+	require.Equal(t, "go run ./cmd/chaos explore --corruptions=2 --depth=9 --heal=true --proposals=0", x.failures(found)[0].Command)
+
+	found.Violation.Invariant = explore.Liveness
+	require.Equal(t, campaign.ExitStuck, explorationCode(found))
 }

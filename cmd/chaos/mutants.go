@@ -58,7 +58,7 @@ If --only names daemon, transport or client, as in 'daemon/*', their mutants are
 			if err := cmp.Or(err, x.check(), makeTempDirAbsolute()); err != nil {
 				return err
 			}
-			if mode == "" || mode == "correct" {
+			if mode == "" || mode == "correct" || mode == "explore" {
 				x.Profiles = cmp.Or(g.Profiles, campaign.AllProfiles)
 				return cancellable(command.OutOrStdout(), x.run)
 			}
@@ -73,6 +73,7 @@ If --only names daemon, transport or client, as in 'daemon/*', their mutants are
 	flags.StringVar(&x.selection.Part, "part", "", "use only part `I/N` of the patches, by a hash of their names; I is any number, and N consecutive ones cover all patches")
 	flags.StringVar(&x.selection.Changed, "changed", "", "use only the patches that differ from this `commit`, or that change a file which does; with --part, use both selections")
 	flags.BoolVar(&x.correct, "correct", false, "use the patches in the subdirectory correct, which are no bugs and must pass")
+	flags.StringArrayVar(&x.Explore, "explore", nil, "search with chaos explore and these `flags`, whatever the patches name; repeat it to try several bounds in turn")
 	flags.Uint64Var(&x.Seeds, "seeds", 200, "number of seeds for each patch of --correct")
 	flags.Uint64Var(&x.From, "from", 1, "the first base seed; the others follow a billion apart")
 	flags.IntVar(&x.BaseSeeds, "bases", 1, "number of base seeds for each mutant; the table has their median")
@@ -107,6 +108,7 @@ var mutantsModes = []struct{ flag, allows string }{
 	{"generate", "only sample profile from cpu skip-tests json equivalent min jobs"},
 	{"survivors", "profile from cpu skip-tests json equivalent min jobs"},
 	{"report", "equivalent min jobs"},
+	{"explore", "correct dir only part changed time-limit turn jobs"},
 	{"correct", "dir only part changed profile from seeds time-limit turn jobs"},
 	{"", "dir only part changed from bases cpu time-limit turn shrink markdown pace jobs"},
 }

@@ -70,6 +70,9 @@ func (r Result) String() string {
 // verdict says whether a correct change has passed, and how to repeat its failure.
 func (r Result) verdict() string {
 	d := r.Median()
+	if !d.Caught && r.Mutant.command == "explore" {
+		return fmt.Sprintf("%s: passed in %.1f CPU s", r.Mutant.Name, d.CPU)
+	}
 	if !d.Caught {
 		return fmt.Sprintf("%s: passed %d seeds in %.1f CPU s", r.Mutant.Name, d.Seeds, d.CPU)
 	}

@@ -31,6 +31,7 @@ type Run struct {
 	TimeLimit time.Duration // begin no more searches after this time; zero: no limit
 	Shrink    bool          // also shrink the schedule with which each mutant was found
 	Published Table         // says after how many seeds a search is in vain
+	Explore   []string      // flags of chaos explore, for one search each; they replace the searches that the patches name
 
 	Profiles string // for correct changes
 	Seeds    uint64 // for each correct change
@@ -54,6 +55,9 @@ func (r *Run) Search(ctx context.Context, folder string, mutants []Mutant) (resu
 		return nil, nil, err
 	}
 	defer os.RemoveAll(scratch)
+	if len(r.Explore) > 0 {
+		mutants = inExplorer(mutants)
+	}
 	shared := buildShared(ctx, root, scratch, mutants, r.Progress)
 	r.workloads = sync.OnceValue(func() map[string]program {
 		return buildShared(ctx, root, scratch, inWorkload(mutants...), io.Discard)
@@ -98,6 +102,8 @@ func (s search) run(ctx context.Context, shared map[string]program, result *Resu
 	}
 	find, bases := s.hunt, s.BaseSeeds
 	switch {
+	case len(s.Explore) > 0:
+		find, bases = s.explore, 1
 	case s.mutant.correct:
 		find, bases = s.try, 1
 	case s.mutant.command == "test":

@@ -1,0 +1,93 @@
+package explore
+
+import (
+	"fmt"
+	"strings"
+
+	simdisk "lockd/sim/disk"
+)
+
+// layout says where a disk can be damaged. An action names its target by a number:
+//
+//   - lose: the first of the sectors that are lost, up to the end of the log;
+//   - corrupt: a sector before the last one or, counting on from there, the head and the data of each snapshot.
+type layout struct {
+	snapshots []string
+	segment   string // the one in use
+	sectors   int    // how many of its sectors hold records
+}
+
+func layoutOf(files *simdisk.Disk) (l layout) {
+	names, err := files.List()
+	must(err)
+	for _, name := range names {
+		switch {
+		case strings.HasPrefix(name, "snapshot-"):
+			l.snapshots = append(l.snapshots, name)
+		case strings.HasSuffix(name, ".segment"):
+			if written := writtenSectors(files, name); written > 0 {
+				l.segment, l.sectors = name, written-1 // the last one is the mark
+			}
+		}
+	}
+	return l
+}
+
+func writtenSectors(files *simdisk.Disk, name string) (count int) {
+	file, err := files.Open(name)
+	must(err)
+	defer file.Close()
+	var sector, blank [simdisk.SectorSize]byte
+	for offset := int64(0); offset < files.Size(name); offset += simdisk.SectorSize {
+		_, err := file.ReadAt(sector[:], offset)
+		must(err)
+		if sector != blank {
+			count++
+		}
+	}
+	return count
+}
+
+// targets returns the number of different actions of this kind.
+func (l *layout) targets(k kind) int {
+	if k == lose {
+		return l.sectors
+	}
+	return l.sectors - 1 + 2*len(l.snapshots)
+}
+
+// snapshotOf returns the snapshot that a target of corrupt lies in, or "". Its head has the membership.
+func (l *layout) snapshotOf(target int) (name string, head bool) {
+	if target -= l.sectors - 1; target < 0 {
+		return "", false
+	}
+	return l.snapshots[target/2], target%2 == 0
+}
+
+func (l *layout) damage(files *simdisk.Disk, k kind, target int) {
+	switch name, head := l.snapshotOf(target); {
+	case k == lose:
+		for sector := target; sector < l.sectors; sector++ {
+			files.Blank(l.segment, int64(sector))
+		}
+	case name == "":
+		files.FlipBit(l.segment, 8*simdisk.SectorSize*int64(target))
+	case head:
+		files.FlipBit(name, 0)
+	default:
+		files.FlipBit(name, 8*files.Size(name)-1)
+	}
+}
+
+func (l *layout) describe(k kind, target int) string {
+	switch name, head := l.snapshotOf(target); {
+	case k == lose:
+		return fmt.Sprintf("the last %d of %d sectors of its log", l.sectors-target, l.sectors)
+	case name == "":
+		return fmt.Sprintf("sector %d of %d of its log", target+1, l.sectors)
+	case head:
+		return "the head of " + name
+	default:
+		return "the data of " + name
+	}
+}

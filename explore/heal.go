@@ -1,0 +1,87 @@
+package explore
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"lockd/raft"
+)
+
+const (
+	ticksPerTimeout = 2
+	healingTimeouts = 20   // how many election timeouts a cluster has to heal
+	maxExchange     = 1000 // more messages than this without a pause are a livelock
+	healingCommand  = 0    // the commands of the search count from 1
+)
+
+// heal ends the faults. The messages in flight are the last to be lost; from then on all arrive in order, and all clocks
+// advance together. No election is forced, because a new leader would hide a follower that the old one has stalled.
+// The members must catch up, and then commit one more command, unless the manual calls their damage fatal: then the
+// cluster is stuck.
+func (r *run) heal() (stuck bool, wrong *Violation) {
+	r.healing, r.network = true, nil
+	for range healingTimeouts * ticksPerTimeout {
+		for place := range r.members {
+			if wrong := r.exchange(action{kind: tick, place: uint8(place)}); wrong != nil {
+				return false, wrong
+			}
+		}
+		leader := r.newestLeader()
+		if leader == nil || r.unfinished(leader) != "" {
+			continue
+		}
+		if r.history.hasCommand(command(healingCommand)) {
+			return false, nil
+		}
+		if wrong := r.exchange(action{kind: propose, place: uint8(leader.id() - 1), target: healingCommand}); wrong != nil {
+			return false, wrong
+		}
+	}
+	if mayBeStuck(r.members, r.history) {
+		return true, nil
+	}
+	why := "no member leads"
+	if leader := r.newestLeader(); leader != nil {
+		why = cmp.Or(r.unfinished(leader), "the leader commits no command")
+	}
+	return false, violation(Liveness, "%d election timeouts after the last fault, %s", healingTimeouts, why)
+}
+
+// exchange takes an action, and delivers all messages that follow from it.
+func (r *run) exchange(a action) *Violation {
+	wrong := r.step(a)
+	for sent := 0; wrong == nil && len(r.network) > 0; sent++ {
+		if sent == maxExchange {
+			return violation(Liveness, "the members exchange %d messages without a pause", maxExchange)
+		}
+		wrong = r.step(action{kind: deliver, place: uint8(r.network[0].To - 1)})
+	}
+	return wrong
+}
+
+func (r *run) newestLeader() (leader *member) {
+	for _, m := range r.members {
+		if m.node.Role() == raft.Leader && (leader == nil || m.node.Term() > leader.node.Term()) {
+			leader = m
+		}
+	}
+	return leader
+}
+
+// unfinished says what a leader has yet to achieve, or returns "".
+func (r *run) unfinished(leader *member) string {
+	membership, last := inForce(leader), leader.end().Index
+	var open []string
+	for _, one := range membership.All() {
+		if m := r.members[one.ID-1]; m.damaged() {
+			open = append(open, fmt.Sprintf("the log of member %d is still damaged", one.ID))
+		} else if applied := m.node.Status().Applied; applied < last {
+			open = append(open, fmt.Sprintf("member %d has applied %d of the leader's %d entries", one.ID, applied, last))
+		}
+	}
+	if len(membership.Former)+len(membership.Learners) > 0 || !set(membership.Members, sameID).has(leader.id()) {
+		open = append(open, "a membership change is unfinished")
+	}
+	return strings.Join(open, ", and ")
+}

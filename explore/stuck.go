@@ -1,0 +1,85 @@
+package explore
+
+import (
+	"cmp"
+	"slices"
+
+	"lockd/raft"
+)
+
+// mayBeStuck reports whether "When repair needs an operator" in docs/internals/raft.md applies: two voters have lost
+// their votes, or every quorum needs a member whose log only a leader could repair.
+func mayBeStuck(members []*member, h *history) bool {
+	return slices.ContainsFunc(possibleMemberships(members, h), func(membership raft.Membership) bool {
+		ids := set(membership.Members, sameID) | set(membership.Former, sameID)
+		voters := slices.DeleteFunc(slices.Clone(members), func(m *member) bool { return !ids.has(m.id()) })
+		readable := readableParts(voters)
+		abstaining, repairable := 0, group(0)
+		for _, m := range voters {
+			switch damage := m.disk.stored.Damage; {
+			case m.node.InDoubt():
+				abstaining++
+			case damage == nil || readable.makeLog(damage.End):
+				repairable |= 1 << m.id()
+			}
+		}
+		return abstaining > 1 || !quorum(membership, repairable.has)
+	})
+}
+
+// possibleMemberships returns the membership that was chosen last, and those that may follow it.
+func possibleMemberships(members []*member, h *history) []raft.Membership {
+	chosen := h.snapshotAt(^raft.Index(0))
+	all := []raft.Membership{chosen.Membership}
+	for _, m := range members {
+		for _, e := range m.node.Entries(0) {
+			if e.Kind == raft.KindMembers && e.Index > chosen.Index {
+				all = append(all, decoded(e))
+			}
+		}
+	}
+	return all
+}
+
+// parts are the pieces of logs that can be read on some disks.
+type parts struct {
+	snapshot raft.Position               // of the latest one
+	before   map[raft.Position]raft.Term // for each entry, the term of the one before it; zero: no disk shows that
+}
+
+func readableParts(members []*member) *parts {
+	p := &parts{before: map[raft.Position]raft.Term{}}
+	for _, m := range members {
+		stored := &m.disk.stored
+		if s := &stored.Snapshot; s.Index > p.snapshot.Index {
+			p.snapshot = raft.Position{Index: s.Index, Term: s.Term}
+		}
+		p.add(stored.Snapshot.Term, stored.Entries)
+		if stored.Damage != nil {
+			for _, entries := range stored.Damage.Behind {
+				p.add(0, entries)
+			}
+		}
+	}
+	return p
+}
+
+func (p *parts) add(before raft.Term, entries []raft.Entry) {
+	for _, e := range entries {
+		at := raft.Position{Index: e.Index, Term: e.Term}
+		p.before[at], before = max(p.before[at], before), e.Term
+	}
+}
+
+// makeLog reports whether the parts add up to a whole log with this end. An entry follows another one if a disk shows
+// that, or if both are of one term.
+func (p *parts) makeLog(end raft.Position) bool {
+	for at := end; p.snapshot.Before(at); at.Index-- {
+		before, readable := p.before[at]
+		if !readable {
+			return false
+		}
+		at.Term = cmp.Or(before, at.Term)
+	}
+	return true
+}

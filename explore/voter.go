@@ -1,0 +1,37 @@
+package explore
+
+import (
+	"time"
+
+	"lockd/raft"
+)
+
+// voter is a node that the invariants ask for its vote, so that they need no copy of the rules for voting.
+type voter struct {
+	node    *raft.Node
+	now     time.Duration // the time on the node's own clock
+	answers []answer
+}
+
+// answer says whether a node votes for a log that ends at a position.
+type answer struct {
+	end     raft.Position
+	granted bool
+}
+
+// wouldVote reports whether the node votes for a log with this end, in a new term and without a leader to protect. It
+// asks a clone.
+func (v *voter) wouldVote(end raft.Position) bool {
+	for _, a := range v.answers {
+		if a.end == end {
+			return a.granted
+		}
+	}
+	const candidate = maxNodes + 1
+	clone := v.node.Clone()
+	request := &raft.Vote{Term: max(clone.Term(), end.Term) + 1, LastIndex: end.Index, LastTerm: end.Term, Transfer: true}
+	clone.Step(v.now, raft.Receive{Envelope: raft.Envelope{From: candidate, To: clone.Status().ID, Incarnation: incarnation, Message: request}})
+	granted := clone.Status().Vote == candidate
+	v.answers = append(v.answers, answer{end, granted})
+	return granted
+}
