@@ -73,7 +73,8 @@ type Result struct {
 	HeldTokens uint64
 	HeldKnown  bool
 	// Notices is set by a server in the answer to a renewal, if the session has revocations that its client has not
-	// acknowledged. The client must end those locks before it extends its lease.
+	// acknowledged. The client must end those locks before it extends its lease. The answer to a repeated Acquire has
+	// only those of its own lock, which the client must not acknowledge.
 	Notices *Notices
 }
 

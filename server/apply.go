@@ -210,6 +210,9 @@ func (s *Server) answerCommand(c *call, command lockfsm.Command, result lockfsm.
 			}
 			return
 		}
+		if result.Status == lockfsm.SequenceForgotten || result.Status == lockfsm.OK && result.Current != result.Token {
+			result.Notices = s.revocationsOf(command, cmp.Or(result.Place, command.Place))
+		}
 	case lockfsm.Close:
 		if s.machine.Ending(result.Session) {
 			s.calls.move(c, forClearing)

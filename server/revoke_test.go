@@ -150,3 +150,44 @@ func TestARevokeThatIsRefusedIsNotAnsweredAsDone(t *testing.T) {
 		require.NotContains(t, []lockfsm.Status{lockfsm.OK, lockfsm.StaleToken}, c.result(wrong).Status)
 	}
 }
+
+// Otherwise its client could not tell a revocation from a release by another client.
+func TestARepeatedAcquireIsToldOfItsRevocation(t *testing.T) {
+	for name, test := range map[string]struct {
+		shape        lockfsm.Shape
+		acknowledged lockfsm.Sequence
+		now          bool
+		earlier      int // revocations of other locks
+	}{
+		"its answer was lost":          {},
+		"its grant is verified":        {acknowledged: 1, earlier: 1},
+		"the lock has passed on":       {acknowledged: 1, now: true},
+		"after many others":            {acknowledged: 1, earlier: lockfsm.MaxNotices},
+		"a reader, after many others":  {shape: lockfsm.Shared, acknowledged: 1, earlier: lockfsm.MaxNotices},
+		"a seat whose answer was lost": {shape: lockfsm.Seats(2), earlier: lockfsm.MaxNotices},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, 1)
+			request := acquire(c.open(time.Hour), 1, "a")
+			request.Shape = test.shape
+			granted := c.result(request)
+			for i := range test.earlier {
+				other := fmt.Sprint(i)
+				c.revoke(other, c.grant(request.Session, lockfsm.Sequence(i+2), other))
+			}
+			want := lockfsm.Revocation{Number: uint64(test.earlier + 1), Name: "a", Token: granted.Token}
+			if test.shape != lockfsm.Exclusive {
+				want.Place = granted.Place
+			}
+			if test.acknowledged != 0 {
+				request.Acknowledged, request.Place = test.acknowledged, want.Place
+			}
+			require.Nil(t, c.result(request).Notices)
+
+			c.ask(c.leader(), lockfsm.Revoke{Name: "a", Token: want.Token, Place: want.Place, Now: test.now})
+			require.Equal(t, []lockfsm.Revocation{want}, c.result(request).Notices.All())
+			request.Session, request.Acknowledged = c.open(time.Hour), 1
+			require.Nil(t, c.result(request).Notices, "another session is not told")
+		})
+	}
+}

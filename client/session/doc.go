@@ -88,6 +88,9 @@
 // its other locks. The report may overtake the answer that granted the lock, so an unanswered Acquire remembers it. The
 // session never releases a revoked lock by itself, because the application may still be working: it waits for Return.
 //
+// A repeated Acquire may find its grant revoked before any renewal does, so its answer reports that revocation, too.
+// Servers up to 0.4.0 leave it out. The lock then counts as released by another client, and passes on with its lease.
+//
 // # Semaphores and shared locks
 //
 // A session may hold several seats or shared grants of one name, and the shared ones have the same token. So such a

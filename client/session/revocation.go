@@ -53,7 +53,26 @@ func (l *lock) lostEarly(grant lockfsm.Result) Lost {
 	if at := slices.IndexFunc(l.revoked, own); at >= 0 {
 		return Lost{Handle: l.handle, Revocation: l.revoked[at]}
 	}
+	return Lost{Handle: l.handle, Revocation: revocationIn(grant, grant.Token, l.placeIn(grant))}
+}
+
+// lostAfterGrant is the outcome of a granted lock whose verification has found it over.
+func (s *Session) lostAfterGrant(l *lock, verification lockfsm.Result) Lost {
+	if r := revocationIn(verification, l.token, l.place); r != nil {
+		return Lost{Handle: l.handle, Revocation: r, Until: s.lease.end}
+	}
 	return Lost{Handle: l.handle}
+}
+
+// revocationIn returns the revocation of a grant from the answer to its repeated Acquire, or nil. It must not be
+// acknowledged, because that answer leaves out the earlier revocations of other locks.
+func revocationIn(answer lockfsm.Result, token lockfsm.Token, place lockfsm.Place) *lockfsm.Revocation {
+	for _, r := range answer.Notices.All() {
+		if r.Token == token && r.Place == place {
+			return &r
+		}
+	}
+	return nil
 }
 
 // giveBackRevoked handles Return. The end of a session gives its revoked locks back, too.

@@ -92,3 +92,29 @@ func TestASessionThatIsOverReturnsNothing(t *testing.T) {
 		require.Equal(t, []Event{Rejected{Handle: 2, Err: why}}, s.told())
 	}
 }
+
+func TestALockThatIsRevokedWhileItIsVerifiedEndsAsRevoked(t *testing.T) {
+	own, earlier := lockfsm.Revocation{Number: 9, Name: "a", Token: 5}, lockfsm.Revocation{Number: 8, Name: "a", Token: 4}
+	for notice, outcome := range map[lockfsm.Revocation]Lost{
+		own: {Handle: 1, Revocation: &own, Until: 2*second + storyLease}, earlier: {Handle: 1},
+	} {
+		s := holding(t, 1)
+		s.pass(2 * second)
+		s.answer(s.only(), renewal(5+7))
+		s.answer(s.only(), withNotices(lockfsm.SequenceForgotten, notice))
+		require.False(t, s.held())
+		require.Equal(t, []Event{outcome}, s.told())
+		s.pass(4 * second)
+		require.Equal(t, []uint64{1}, s.only().Command.(lockfsm.Renew).NextRevocation, "those of other locks are still untold")
+	}
+}
+
+func TestAGrantThatIsRevokedBeforeItsAnswerIsRepeatedEndsAsRevoked(t *testing.T) {
+	s := opened(t, 1)
+	s.step(Acquire{Handle: 1, Name: "a"})
+	revoked := lockfsm.Revocation{Number: 1, Name: "a", Token: 5}
+	repeated := withNotices(lockfsm.OK, revoked)
+	repeated.Token = 5
+	s.answer(s.only(), repeated)
+	require.Equal(t, []Event{Lost{Handle: 1, Revocation: &revoked}}, s.told())
+}

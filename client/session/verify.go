@@ -52,6 +52,6 @@ func (s *Session) verify() {
 func (s *Session) verified(r *request, result lockfsm.Result) {
 	s.agenda.remove(r)
 	if l := r.lock; l.stage == granted && result.Current != l.token {
-		s.finish(l, Lost{Handle: l.handle})
+		s.finish(l, s.lostAfterGrant(l, result))
 	}
 }

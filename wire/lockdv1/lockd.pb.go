@@ -4123,6 +4123,7 @@ type Result struct {
 	// A shared grant counts as 2^63 plus its place instead, and the sum is modulo 2^64.
 	HeldTokens *uint64 `protobuf:"varint,9,opt,name=held_tokens,json=heldTokens,proto3,oneof" json:"held_tokens,omitempty"`
 	// Of a RenewSession: the revocations of the session's locks that its client has not acknowledged, if there are any.
+	// Of a repeated Acquire: only those of its own lock, which must not be acknowledged.
 	Notices *Notices `protobuf:"bytes,10,opt,name=notices,proto3,oneof" json:"notices,omitempty"`
 	// The seat that the holder of a semaphore has, from 1. Else zero.
 	Seat          uint32 `protobuf:"varint,11,opt,name=seat,proto3" json:"seat,omitempty"`

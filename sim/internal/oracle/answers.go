@@ -84,6 +84,13 @@ func (j *Judge) wrongResult(m *process, c *call, result lockfsm.Result) string {
 		if r.Sequence == 0 && result.Status == lockfsm.Canceled {
 			return "nobody can cancel it"
 		}
+		for _, told := range result.Notices.All() {
+			id := j.idOf(told.Token, told.Place)
+			if logged := j.revoked[id]; logged == nil || logged.Revocation != told || j.grants[id].session != r.Session {
+				return "the log has no such revocation for its session"
+			}
+		}
+		result.Notices = nil // the server adds them to the entry's result
 	case lockfsm.Close:
 		if j.model.Revision == m.server.Machine().Revision() && j.model.Clears(r.Session) && result.Status == lockfsm.OK {
 			return "its locks are not all given back yet"
