@@ -222,11 +222,12 @@ func (n *Node) receive(envelope Envelope) {
 	case *PreVote: // changes neither the term nor the vote
 		n.onPreVote(from, m)
 		n.tellRemoved(from, envelope.Incarnation)
-		n.requestFromUnknown(from, envelope.Incarnation)
+		n.requestFromUnknown(envelope)
 		return
 	case *Fetch: // changes nothing
 		n.onFetch(from, m)
 		n.tellRemoved(from, envelope.Incarnation)
+		n.requestFromUnknown(envelope)
 		return
 	case *Fetched: // entries of a log, valid in any term
 		n.onFetched(from, m)
@@ -240,6 +241,7 @@ func (n *Node) receive(envelope Envelope) {
 		return
 	case *TermQuery: // its sender does not know its own term
 		n.onTermQuery(from, m)
+		n.requestFromUnknown(envelope)
 		return
 	case *TermReply: // this member knows its term: only the membership in the reply matters
 		n.onMembership(m)

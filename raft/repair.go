@@ -191,16 +191,18 @@ func (n *Node) requestMissing() {
 	}
 }
 
-// requestFromUnknown asks the sender of a pre-vote for what is missing, if requestMissing does not ask it. The damage
-// may have taken every membership with that node, which can't be elected while this member claims a longer log.
-func (n *Node) requestFromUnknown(sender ID, incarnation uint64) {
-	if n.logIntact() || n.leader != 0 || has(n.Known(), sender, incarnation) {
+// requestFromUnknown asks the sender of a request for what is missing, if requestMissing does not ask it: the damage
+// may have taken every membership with that node. Without a leader, each voter that has a snapshot sends a PreVote, a
+// TermQuery or a Fetch sooner or later. A Fetch causes no other one, or two members could ask each other for ever.
+func (n *Node) requestFromUnknown(received Envelope) {
+	if n.logIntact() || n.leader != 0 || has(n.Known(), received.From, received.Incarnation) {
 		return
 	}
+	_, fetches := received.Message.(*Fetch)
 	if n.lacksSnapshot() {
-		n.deliver(n.envelope(sender, n.snapshotRequest()))
-	} else if request := n.nextFetch(); request != nil {
-		n.deliver(n.envelope(sender, request))
+		n.deliver(n.envelope(received.From, n.snapshotRequest()))
+	} else if request := n.nextFetch(); request != nil && !fetches {
+		n.deliver(n.envelope(received.From, request))
 	}
 }
 

@@ -300,6 +300,7 @@ func TestADamagedMemberAsksACandidateThatItDoesNotKnow(t *testing.T) {
 	preVote := &PreVote{Term: 2, LastIndex: 3, LastTerm: 2, Attempt: 1}
 	require.EqualValues(t, 4, one[*Fetch](t, s.hear(4, preVote), 4).Index)
 	require.Empty(t, only[*Fetch](s.hear(2, preVote), 2), "known members are asked when the timer expires")
+	require.Empty(t, only[*Fetch](s.hear(4, &Fetch{Term: 2, Index: 3, EntryTerm: 2, From: 1}), 4), "it would ask back")
 	s.hear(2, &Append{Term: 2, PrevIndex: 2, PrevTerm: 2})
 	require.Empty(t, only[*Fetch](s.hear(4, preVote), 4), "the leader sends what is missing")
 }

@@ -64,6 +64,13 @@ func withoutSnapshot() Stored {
 	return stored
 }
 
+// The only node with a snapshot may be damaged itself, and then asks for no votes.
+func TestAnyUnknownNodeIsAskedForItsSnapshot(t *testing.T) {
+	for _, request := range []Message{&TermQuery{Term: 2, Nonce: 1}, &Fetch{Term: 2, Index: 3, EntryTerm: 2, From: 1}} {
+		one[*SnapshotRequest](t, newSolo(t, withoutSnapshot()).hear(4, request), 4)
+	}
+}
+
 // A member without a snapshot has no state. Until it gets one, it serves no reads and acknowledges no entries.
 func TestAMemberWithoutASnapshotServesNothing(t *testing.T) {
 	s := newSolo(t, withoutSnapshot())
