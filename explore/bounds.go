@@ -38,12 +38,16 @@ type Bounds struct {
 
 // Check returns an error if the bounds are invalid.
 func (b Bounds) Check() error {
-	for _, bound := range []int{
-		b.Late, b.Proposals, b.Changes, b.Removed, b.Duplicates, b.Crashes, b.Timeouts,
-		b.Snapshots, b.Learners, b.LostRecords, b.Corruptions,
+	for _, bound := range []struct {
+		name  string
+		value int
+	}{
+		{"late", b.Late}, {"proposals", b.Proposals}, {"changes", b.Changes}, {"removed", b.Removed},
+		{"duplicates", b.Duplicates}, {"crashes", b.Crashes}, {"timeouts", b.Timeouts}, {"snapshots", b.Snapshots},
+		{"learners", b.Learners}, {"lost-records", b.LostRecords}, {"corruptions", b.Corruptions},
 	} {
-		if bound < 0 || bound > maxBound {
-			return fmt.Errorf("a bound is 0 to %d, not %d", maxBound, bound)
+		if bound.value < 0 || bound.value > maxBound {
+			return fmt.Errorf("the bound %q is 0 to %d, not %d", bound.name, maxBound, bound.value)
 		}
 	}
 	switch {

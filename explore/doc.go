@@ -43,7 +43,8 @@
 //
 // With Bounds.Heal, each state is also continued without faults, in one fair order of events (heal.go). All members
 // must catch up and commit a command, unless the manual says that their damage needs an operator (stuck.go). The other
-// invariants are checked on that way too, which goes far beyond the bounds.
+// invariants are checked on that way too, which goes far beyond the bounds. Of states that differ only in the IDs of
+// members, one is healed.
 //
 // # Why there are so few states
 //

@@ -3,6 +3,7 @@ package explore
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"lockd/raft"
@@ -15,12 +16,13 @@ const (
 	healingCommand  = 0    // the commands of the search count from 1
 )
 
-// heal ends the faults. The messages in flight are the last to be lost; from then on all arrive in order, and all clocks
-// advance together. No election is forced, because a new leader would hide a follower that the old one has stalled.
-// The members must catch up, and then commit one more command, unless the manual calls their damage fatal: then the
-// cluster is stuck.
+// heal ends the faults. The messages in flight are the last to be lost; from then on all arrive in order, and all
+// clocks advance together. No election is forced, because a new leader would hide a follower that the old one has
+// stalled. The members must catch up, and then commit one more command, unless the manual calls their damage fatal:
+// then the cluster is stuck.
 func (r *run) heal() (stuck bool, wrong *Violation) {
 	r.healing, r.network = true, nil
+	before := run{members: slices.Clone(r.members), history: r.history}
 	for range healingTimeouts * ticksPerTimeout {
 		for place := range r.members {
 			if wrong := r.exchange(action{kind: tick, place: uint8(place)}); wrong != nil {
@@ -38,11 +40,12 @@ func (r *run) heal() (stuck bool, wrong *Violation) {
 			return false, wrong
 		}
 	}
-	if mayBeStuck(r.members, r.history) {
+	leader := r.newestLeader()
+	if before.mayBeStuck(leader != nil) && r.mayBeStuck(leader != nil) { // damage that the repair has done is no excuse
 		return true, nil
 	}
 	why := "no member leads"
-	if leader := r.newestLeader(); leader != nil {
+	if leader != nil {
 		why = cmp.Or(r.unfinished(leader), "the leader commits no command")
 	}
 	return false, violation(Liveness, "%d election timeouts after the last fault, %s", healingTimeouts, why)

@@ -21,6 +21,14 @@ func TestOneDamagedMemberOfThreeAlwaysHeals(t *testing.T) {
 	}
 }
 
+// More stuck clusters mean that Raft repairs less, or that the explorer excuses more.
+func TestHowManyClustersAreStuck(t *testing.T) {
+	report, err := Explore(Bounds{Nodes: 3, Depth: 100, Terms: 1, LostRecords: 2, Corruptions: 2, Heal: true}, time.Hour)
+	require.NoError(t, err)
+	require.Nil(t, report.Violation, report.Transcript)
+	require.Equal(t, []int{34, 14}, []int{report.Healed, report.Stuck})
+}
+
 // In these cases a cluster may be stuck if and only if it does not heal.
 func TestWhichDamageNeedsAnOperator(t *testing.T) {
 	without := func(m *member, index uint8) *member { return damaged(m, corrupt, index-1) }
@@ -43,7 +51,7 @@ func TestWhichDamageNeedsAnOperator(t *testing.T) {
 		{"all snapshots", []*member{lostSnapshot(1), lostSnapshot(2), lostSnapshot(3)}, true},
 	} {
 		r := run{members: c.members, history: nothingChosen()}
-		require.Equal(t, c.stuck, mayBeStuck(r.members, r.history), c.name)
+		require.Equal(t, c.stuck, r.mayBeStuck(false), c.name)
 		stuck, wrong := r.heal()
 		require.Nil(t, wrong, c.name)
 		require.Equal(t, c.stuck, stuck, c.name)

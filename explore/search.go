@@ -2,6 +2,7 @@ package explore
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,8 +21,8 @@ type Report struct {
 	Violation  *Violation
 	Transcript string // the shortest way to the violation
 
-	// With Bounds.Heal, Healed and Stuck count the different clusters, without their messages in flight, that have healed,
-	// and that wait for an operator as the manual says.
+	// With Bounds.Heal, Healed and Stuck count the different clusters, without their messages in flight, that have
+	// healed, and that wait for an operator as the manual says.
 	Healed, Stuck int
 	// Unused names the kinds of action that the bounds allow, but that no state has offered, separated by commas.
 	Unused string
@@ -37,14 +38,20 @@ func Explore(b Bounds, limit time.Duration) (Report, error) {
 // ExploreWithProgress is like Explore, and calls progress many times a second with the number of states that it has
 // found and the depth up to which it has checked all of them.
 func ExploreWithProgress(b Bounds, limit time.Duration, progress func(states, depth int)) (Report, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	return ExploreContext(ctx, b, progress)
+}
+
+// ExploreContext is like ExploreWithProgress, and leaves the search unfinished when ctx ends.
+func ExploreContext(ctx context.Context, b Bounds, progress func(states, depth int)) (Report, error) {
 	if err := b.Check(); err != nil {
 		return Report{}, err
 	}
 	s := newSearch(b)
-	began := time.Now()
 	s.run(func() bool {
 		progress(len(s.origins), s.report.Depth)
-		return time.Since(began) >= limit
+		return ctx.Err() != nil
 	})
 	if s.report.Violation == nil {
 		return s.report, nil
@@ -93,6 +100,7 @@ func newSearch(b Bounds) *search {
 	}
 	w.history = s.catalogue.history(newHistory(b))
 	s.add(&w, origin{})
+	s.report.Violation = s.check(&w)
 	s.frontier, s.next = s.next, nil
 	return s
 }
@@ -173,8 +181,8 @@ func (s *search) expand(w *world, number uint32) {
 	}
 }
 
-// overtakesChunk reports whether a message is a chunk of a snapshot, and an earlier chunk is on the same way. The leader
-// sends both again if they arrive out of order, so that could go on for ever.
+// overtakesChunk reports whether a message is a chunk of a snapshot, and an earlier chunk is on the same way. The
+// leader sends both again if they arrive out of order, so that could go on for ever.
 func (s *search) overtakesChunk(w *world, message uint32) bool {
 	e := &s.catalogue.messages.values[message]
 	chunk, is := e.Message.(*raft.Chunk)
@@ -267,8 +275,11 @@ func (s *search) try(w *world, number uint32, a action) {
 		s.catalogue.forgetPreVotes(c.network, id(a.place))
 	}
 	c.network = append(c.network, t.sent...)
-	if s.add(c, from) {
-		s.check(c, from)
+	if !s.add(c, from) {
+		return
+	}
+	if wrong := s.check(c); wrong != nil {
+		s.fail(from, wrong)
 	}
 }
 
@@ -284,7 +295,7 @@ func (s *search) transitionKey(w *world, a action) transitionKey {
 	return why
 }
 
-func (s *search) check(w *world, from origin) {
+func (s *search) check(w *world) *Violation {
 	s.members = s.members[:0]
 	for _, m := range w.members {
 		s.members = append(s.members, s.catalogue.members.values[m])
@@ -293,9 +304,7 @@ func (s *search) check(w *world, from origin) {
 	if wrong == nil && s.bounds.Heal {
 		wrong = s.checkHealing(w)
 	}
-	if wrong != nil {
-		s.fail(from, wrong)
-	}
+	return wrong
 }
 
 // checkHealing heals the members of a world, unless that was done for another world with the same ones.

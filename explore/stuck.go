@@ -8,11 +8,11 @@ import (
 )
 
 // mayBeStuck reports whether "When repair needs an operator" in docs/internals/raft.md applies: two voters have lost
-// their votes, or every quorum needs a member whose log only a leader could repair.
-func mayBeStuck(members []*member, h *history) bool {
-	return slices.ContainsFunc(possibleMemberships(members, h), func(membership raft.Membership) bool {
+// their votes, or nobody leads and every quorum needs a member whose log only a leader could repair.
+func (r *run) mayBeStuck(hasLeader bool) bool {
+	return slices.ContainsFunc(possibleMemberships(r.members, r.history), func(membership raft.Membership) bool {
 		ids := set(membership.Members, sameID) | set(membership.Former, sameID)
-		voters := slices.DeleteFunc(slices.Clone(members), func(m *member) bool { return !ids.has(m.id()) })
+		voters := slices.DeleteFunc(slices.Clone(r.members), func(m *member) bool { return !ids.has(m.id()) })
 		readable := readableParts(voters)
 		abstaining, repairable := 0, group(0)
 		for _, m := range voters {
@@ -23,7 +23,7 @@ func mayBeStuck(members []*member, h *history) bool {
 				repairable |= 1 << m.id()
 			}
 		}
-		return abstaining > 1 || !quorum(membership, repairable.has)
+		return abstaining > 1 || !hasLeader && !quorum(membership, repairable.has)
 	})
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"time"
@@ -32,7 +33,7 @@ each state the invariants of Raft must hold. If one does not, a transcript shows
 Each bound multiplies the states, so lower --timeouts when you raise another one.
 
 The exit code is 0 if all states within the bounds, or within the depth, are safe, 1 if one is unsafe, 2 if one does
-not heal, and 4 if the time ran out.`,
+not heal, and 4 if the time ran out or the search was cancelled.`,
 		Example: "chaos explore --timeouts 1 --corruptions 1 --heal",
 		Args:    cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error {
@@ -42,7 +43,7 @@ not heal, and 4 if the time ran out.`,
 			if x.limit <= 0 {
 				return fmt.Errorf("--time-limit must be positive")
 			}
-			return x.run(command.OutOrStdout())
+			return cancellable(command.OutOrStdout(), x.run)
 		},
 	}
 	x.flags(command.Flags())
@@ -77,17 +78,19 @@ type explored struct {
 	Depth     int                `json:"depth"`
 	Exhausted bool               `json:"exhausted"`
 	Healed    int                `json:"healed"`
-	Stuck     int                `json:"stuck"`
+	Stuck     int                `json:"needs_operator"`
 	Failed    []campaign.Failure `json:"failed"`
 	CPU       float64            `json:"cpu_seconds"`
 	Wall      float64            `json:"wall_seconds"`
 	Code      int                `json:"exit_code"`
 }
 
-func (x *exploration) run(out io.Writer) error {
+func (x *exploration) run(ctx context.Context, out io.Writer) error {
+	ctx, cancel := context.WithTimeout(ctx, x.limit)
+	defer cancel()
 	checkReports(x.json)
 	began, out := time.Now(), messagesBeside(out, x.json)
-	report, err := explore.ExploreWithProgress(x.bounds, x.limit, func(states, depth int) {
+	report, err := explore.ExploreContext(ctx, x.bounds, func(states, depth int) {
 		meter.Set("%d states, all checked up to %s", states, counted(depth, "action"))
 	})
 	if err != nil {
@@ -120,7 +123,7 @@ func conclusion(r explore.Report) string {
 	case r.Exhausted:
 		return fmt.Sprintf("all states within the bounds were checked: the last ones take %s", counted(r.Depth-1, "action"))
 	case r.Unfinished:
-		return fmt.Sprintf("the time ran out: only the states of less than %s were checked", counted(r.Depth+1, "action"))
+		return fmt.Sprintf("the search ended early: only the states of less than %s were checked", counted(r.Depth+1, "action"))
 	}
 	return fmt.Sprintf("every state of up to %s was checked", counted(r.Depth, "action"))
 }

@@ -1,10 +1,13 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
+	"io"
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -25,6 +28,14 @@ func TestExplore(t *testing.T) {
 
 	require.Equal(t, campaign.ExitPass, execute([]string{"explore", "--depth", "4"}), "as deep as it was told to look")
 	require.Equal(t, campaign.ExitUnknown, execute([]string{"explore", "--time-limit", "1ns"}), "what was not looked at may be unsafe")
+}
+
+func TestACancelledExplorationWritesItsResult(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	x := exploration{bounds: explore.Bounds{Nodes: 1, Depth: 1, Terms: 1}, limit: time.Hour, json: filepath.Join(t.TempDir(), "x")}
+	require.Equal(t, exit(campaign.ExitUnknown), x.run(ctx, io.Discard))
+	require.FileExists(t, x.json)
 }
 
 // A search for a mutant reads the result of the explorer, which names the command that finds the failure again.
