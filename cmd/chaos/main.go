@@ -60,6 +60,7 @@ repeated.
 	root.SetOut(stdout())
 	root.SetErr(stderr())
 	root.CompletionOptions.DisableDefaultCmd = true
+	root.InitDefaultHelpFlag() // or cobra takes the command in "chaos --help run" for the flag's value
 	addVersion(root)
 	commandline.UseHelp(root)
 	commandline.AddGroup(root, "Commands that test lockd",

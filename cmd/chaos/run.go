@@ -27,7 +27,7 @@ chaos run --profile all --seeds 1000 --shard 1/2 --junit junit.xml`,
 		Long: `Run many seeds, and check each run.
 
 First the oracles are tested on histories that are known to be right or wrong. Failures in which one oracle fired at
-one location in the code are a finding. Its first run is printed at once. At the end each finding is printed with the
+one location in the code are a finding. Its first run is printed early. At the end each finding is printed with the
 number of its runs, and the command that explains the shortest one.
 
 One seed in twenty is run twice, on another thread, and must give the same hash. If a profile has fifty runs or more, a

@@ -11,7 +11,7 @@ import (
 )
 
 // The JUnit file has one suite, with a case for each profile and two for the campaign as a whole. The cases and their
-// names depend only on --profile, not on the seeds or the outcome, so that CI can follow them from commit to commit.
+// names depend only on --profile and --shard, so that CI can follow them from commit to commit.
 
 type suite struct {
 	XMLName    xml.Name        `xml:"testsuite"`
@@ -29,6 +29,7 @@ type suite struct {
 type testCase struct {
 	Class   string        `xml:"classname,attr"`
 	Name    string        `xml:"name,attr"`
+	Time    string        `xml:"time,attr,omitempty"`
 	Failure *junitProblem `xml:"failure"`
 	Error   *junitProblem `xml:"error"` // the outcome is unknown, or the simulator failed
 	Skipped *junitSkip    `xml:"skipped"`
@@ -57,6 +58,11 @@ func writeJUnit(r campaign.Result, out io.Writer) error {
 	}
 	s.add(campaignCase(r))
 	s.add(completionCase(r))
+	if r.Campaign.Sharded() { // GitLab merges the reports of parallel jobs, and keeps one case of each name
+		for i := range s.Cases {
+			s.Cases[i].Name += " in shard " + r.Campaign.Shard
+		}
+	}
 	build := campaign.ThisBuild()
 	s.Properties = []junitProperty{{"commit", build.Commit}, {"go_version", build.GoVersion}, {"not_run", fmt.Sprint(r.NotRun)}}
 	s.Tests = len(s.Cases)
@@ -96,6 +102,7 @@ func profileCase(r campaign.Result, profile string) testCase {
 	if findings := campaign.Findings(failuresOf(r, profile)); len(findings) > 0 {
 		var text strings.Builder
 		printFindings(&text, findings)
+		fmt.Fprintln(&text, "with", campaign.ThisBuild())
 		c.fail(findings[0].Shortest, text.String())
 	}
 	return c
@@ -115,16 +122,17 @@ func campaignCase(r campaign.Result) testCase {
 
 func completionCase(r campaign.Result) testCase {
 	c := testCase{Class: "chaos.campaign", Name: "every seed is run"}
+	c.Time = fmt.Sprintf("%.3f", r.Wall.Seconds()) // readers add up the times of the cases
 	if r.NotRun > 0 {
 		c.Skipped = &junitSkip{notRun(r)}
 	}
 	return c
 }
 
-// fail marks the case with the worst of its failures. The text describes all of them.
-func (c *testCase) fail(worst campaign.Failure, text string) {
-	problem := &junitProblem{Type: worst.Oracle, Message: worst.Message, Text: strings.TrimSpace(text)}
-	if worst.Code == campaign.ExitUnknown || worst.Code == campaign.ExitHarness {
+// fail marks the case with one of its failures. The text describes all of them.
+func (c *testCase) fail(f campaign.Failure, text string) {
+	problem := &junitProblem{Type: f.Oracle, Message: f.Message, Text: strings.TrimSpace(text)}
+	if f.Code == campaign.ExitUnknown || f.Code == campaign.ExitHarness {
 		c.Error = problem
 	} else {
 		c.Failure = problem

@@ -41,8 +41,8 @@ func printLedger(out io.Writer, r campaign.Result, totals campaign.LedgerTotals)
 		fmt.Fprintf(out, "ledger: the file lists %s before these\n", counted(older, "failure"))
 	}
 	for _, f := range totals.Failures[older:] {
-		fmt.Fprintf(out, "ledger: %s/%d failed: %s: %s\n    %s\n    with %v\n",
-			f.Profile, f.Seed, f.Oracle, f.Message, f.Command, campaign.Build{Commit: f.Commit, GoVersion: f.GoVersion})
+		fmt.Fprintf(out, "ledger: seed %d failed: %s: %s\n    %s\n    with %v\n",
+			f.Seed, f.Oracle, f.Message, f.Command, campaign.Build{Commit: f.Commit, GoVersion: f.GoVersion})
 	}
 	if len(r.Profiles) > 0 {
 		first, last := r.Profiles[0].First, r.Profiles[0].Last

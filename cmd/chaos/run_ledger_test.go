@@ -48,7 +48,7 @@ func TestALedgerKeepsFailuresAndLeavesOutCancelledSeeds(t *testing.T) {
 	require.Equal(t, exit(campaign.ExitUnsafe), err)
 	out, err := runWithLedger(t.Context(), t, fakeCampaign(t, 4, passing), path)
 	require.NoError(t, err, "the exit code is that of this run's seeds")
-	require.Contains(t, out, "ledger: calm/1 failed: durability: it is gone\n    go run ./cmd/chaos replay calm/1")
+	require.Contains(t, out, "ledger: seed 1 failed: durability: it is gone\n    go run ./cmd/chaos replay calm/1")
 	require.Contains(t, out, "this run took 4 seeds from 3 to 6")
 	require.Contains(t, out, "all commits have 7 distinct seeds, 1 failed")
 	require.Equal(t, "4 of 4 seeds passed; profile default,calm; the ledger has 1 failure of this commit", verdict.detail)

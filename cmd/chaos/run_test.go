@@ -99,6 +99,14 @@ func TestJUnitNamesDependOnNeitherSeedsNorOutcome(t *testing.T) {
 	require.Equal(t, names(1, sim.Pass, 0), names(1, sim.Pass, time.Nanosecond))
 }
 
+func TestJUnitNamesTheShard(t *testing.T) {
+	c := fakeCampaign(t, 4, func(sim.Config) sim.Report { return sim.Report{Verdict: sim.Pass} })
+	c.Shard = "2/3"
+	require.NoError(t, c.Check())
+	s := junitOf(t, c.Run(t.Context(), func(*campaign.Tally, *campaign.Failure) {}))
+	require.Equal(t, "every run passes in shard 2/3", s.Cases[0].Name)
+}
+
 func TestAFindingIsPrintedOnceWithItsShortestRun(t *testing.T) {
 	c := fakeCampaign(t, 10, func(c sim.Config) sim.Report {
 		return sim.Report{Verdict: sim.Unsafe, Oracle: sim.Belief, Message: "two believe", Simulated: time.Duration(10-c.Seed) * time.Second}

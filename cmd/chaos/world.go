@@ -80,6 +80,8 @@ const runNameHelp = `RUN is a profile and a seed, as in rollbacks/14, unless a f
 // runPattern matches a seed, which may follow a profile.
 var runPattern = regexp.MustCompile(`^(?:([a-z][a-z-]*)/)?([0-9]+|0[xX][0-9a-fA-F]+)$`)
 
+var leadingZero = regexp.MustCompile(`^0[0-9]`)
+
 // worldOfArgument returns the run that an argument names: PROFILE/SEED unless there is such a file, a bare seed, or
 // else a schedule file. A file whose name is a number is given as ./17.
 func (t *target) worldOfArgument(command *cobra.Command, arguments []string) (sim.Config, error) {
@@ -88,6 +90,9 @@ func (t *target) worldOfArgument(command *cobra.Command, arguments []string) (si
 			return sim.Config{}, fmt.Errorf("%s needs a seed, a run such as rollbacks/14, or a schedule file", command.Name())
 		}
 		return t.World(t.seed)
+	}
+	if _, err := campaign.ProfileNamed(arguments[0]); err == nil && !isFile(arguments[0]) {
+		return sim.Config{}, fmt.Errorf("%[1]s is a profile: add a seed, as in %[1]s/14", arguments[0])
 	}
 	match := runPattern.FindStringSubmatch(arguments[0])
 	if match == nil || match[1] != "" && isFile(arguments[0]) {
@@ -100,6 +105,9 @@ func (t *target) worldOfArgument(command *cobra.Command, arguments []string) (si
 func (t *target) worldOfName(flags *pflag.FlagSet, profile, number string) (sim.Config, error) {
 	if flags.Changed("seed") {
 		return sim.Config{}, errors.New("give the seed once: as the argument, or with --seed")
+	}
+	if profile != "" && leadingZero.MatchString(number) {
+		return sim.Config{}, fmt.Errorf("write the seed %s without leading zeros, which would make it octal", number)
 	}
 	seed, err := strconv.ParseUint(number, 0, 64) // as --seed reads it
 	if err != nil {

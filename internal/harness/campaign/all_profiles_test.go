@@ -2,6 +2,7 @@ package campaign
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -64,7 +65,12 @@ func TestASeedOfTheMixIsTheSameRunByItself(t *testing.T) {
 		world, err := options.World(seed)
 		require.NoError(t, err)
 		require.Equal(t, p.WorldOf(seed), world)
-		require.Contains(t, ReplayCommand(world), "replay "+mixedProfile(seed)+"/")
+
+		profile, number, _ := strings.Cut(RunName(world), "/")
+		require.Equal(t, fmt.Sprint(seed), number, "one word names the run")
+		named, err := WorldOptions{Profile: profile, Judge: string(world.Judge)}.World(seed)
+		require.NoError(t, err)
+		require.Equal(t, world, named)
 	}
 }
 

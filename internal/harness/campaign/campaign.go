@@ -41,12 +41,19 @@ type outcome struct {
 
 func (o outcome) failed() bool { return o.report.Verdict != sim.Pass || o.differs }
 
+func (o outcome) isWorseThan(f Failure) bool {
+	return o.failed() && WorstExit([]int{f.Code, o.failure().Code}) != f.Code
+}
+
+// maxAhead is how many runs of each job may wait for an earlier seed. Each keeps its report in memory.
+const maxAhead = 256
+
 // Run tests the oracles, runs the worlds, and judges the campaign as a whole. It calls observe after each world, with
 // the tally so far and with the world's failure, or nil. When ctx ends, the worlds that are under way count as not run,
 // and the campaign does not pass.
 //
 // Runs are counted in the order of their seeds, so the result does not depend on Jobs. For the same reason, with
-// StopAtFailure the runs after the first failure count as not run, even if they had begun.
+// StopAtFailure the runs after the first failure count as not run, unless they have a worse failure.
 func (c *Campaign) Run(ctx context.Context, observe func(*Tally, *Failure)) Result {
 	c.began = time.Now()
 	t := newTally()
@@ -54,8 +61,10 @@ func (c *Campaign) Run(ctx context.Context, observe func(*Tally, *Failure)) Resu
 	defer stop(nil)
 	var unfinished []uint64
 	if t.calibrate(c) {
-		for o := range inOrder(c.outcomes(ctx, c.seeds(seeding, stop), stop)) {
-			if c.StopAtFailure && len(t.Failures) > 0 {
+		uncounted := make(chan struct{}, maxAhead*c.Jobs)
+		for o := range inOrder(c.outcomes(ctx, c.seeds(seeding, stop, uncounted), stop)) {
+			<-uncounted
+			if c.StopAtFailure && len(t.Failures) > 0 && !o.isWorseThan(t.Failures[len(t.Failures)-1]) {
 				continue
 			}
 			if o.report.Oracle == sim.Cancelled {
@@ -129,12 +138,19 @@ func inOrder(outcomes <-chan outcome) iter.Seq[outcome] {
 type numberedSeed struct{ position, seed uint64 }
 
 // seeds delivers seeds until all are taken or ctx ends. At a limit it ends ctx by stop, with the flag as the cause.
-func (c *Campaign) seeds(ctx context.Context, stop context.CancelCauseFunc) <-chan numberedSeed {
+// Each seed takes a slot in uncounted, until its run is counted.
+func (c *Campaign) seeds(ctx context.Context, stop context.CancelCauseFunc, uncounted chan<- struct{}) <-chan numberedSeed {
 	seeds := make(chan numberedSeed)
 	go func() {
 		defer close(seeds)
-		for n := uint64(0); n < c.Count() && ctx.Err() == nil; n++ {
+		for n := uint64(0); n < c.Count(); n++ {
+			select {
+			case uncounted <- struct{}{}:
+			case <-ctx.Done():
+			}
 			switch {
+			case ctx.Err() != nil:
+				return
 			case c.CPULimit > 0 && ProcessorTime() >= c.CPULimit:
 				stop(errors.New("--cpu"))
 			case c.TimeLimit > 0 && time.Since(c.began) >= c.TimeLimit:

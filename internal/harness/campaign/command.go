@@ -9,15 +9,26 @@ import (
 )
 
 // RunName names a run as the commands of chaos accept it: one word such as rollbacks/14, followed by the flags for the
-// sizes that differ from the profile's. Only its file names the run of a schedule, so that gets a description.
+// sizes that differ from the profile's. A run whose sizes the mix has changed is named like all/3. Only its file names
+// the run of a schedule, so that gets a description.
 func RunName(c sim.Config) string {
 	word := fmt.Sprintf("%s/%d", c.Profile, c.Seed)
 	if c.Schedule != nil {
 		return "a schedule of " + word
 	}
 	usual, _ := ProfileNamed(c.Profile) // without a profile, all sizes differ
-	return word + flagIf(c.Members != usual.Members, "nodes", c.Members) +
-		flagIf(c.Clients != usual.Clients, "clients", c.Clients) + flagIf(c.Duration != usual.Duration, "duration", c.Duration)
+	flags := sizeFlags(c, sim.Config{Members: usual.Members, Clients: usual.Clients, Duration: usual.Duration})
+	mixed, err := WorldOptions{Profile: AllProfiles}.World(c.Seed)
+	if flags != "" && err == nil && mixed.Profile == c.Profile && sizeFlags(c, mixed) == "" {
+		return fmt.Sprintf("%s/%d", AllProfiles, c.Seed)
+	}
+	return word + flags
+}
+
+// sizeFlags returns the flags for the sizes of c that differ from the usual ones.
+func sizeFlags(c, usual sim.Config) string {
+	return flagIf(c.Members != usual.Members, "nodes", c.Members) + flagIf(c.Clients != usual.Clients, "clients", c.Clients) +
+		flagIf(c.Duration != usual.Duration, "duration", c.Duration)
 }
 
 // commandFor returns the command line that gives the run of a seed to a command of chaos.
@@ -55,7 +66,7 @@ func runTwiceCommand(c sim.Config) string {
 // Command is the command that runs the campaign again. For a campaign with a ledger it runs as many seeds from the same
 // first one, without the ledger: these are the same seeds unless the ledger made it skip some.
 func (c *Campaign) Command() string {
-	seeds, sharded := c.Seeds, c.stride > 1
+	seeds, sharded := c.Seeds, c.Sharded()
 	if c.Ledger != nil {
 		seeds, sharded = max(1, c.Count()), false
 	}

@@ -2,7 +2,9 @@ package campaign
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -56,7 +58,7 @@ func TestEvidenceIsCountedOnceForEachSeed(t *testing.T) {
 func TestTheResultDoesNotDependOnWhichRunEndsFirst(t *testing.T) {
 	for _, stop := range []bool{false, true} {
 		summary := func(jobs int, run func(sim.Config) sim.Report) Summary {
-			c := fake(t, SeedPlan{Seeds: 5, From: 1}, run)
+			c := fake(t, SeedPlan{Seeds: 4, From: 2}, run)
 			c.Jobs, c.StopAtFailure = jobs, stop
 			_, s := results(c)
 			s.CPU, s.Wall = 0, 0
@@ -74,6 +76,45 @@ func TestTheResultDoesNotDependOnWhichRunEndsFirst(t *testing.T) {
 		}
 		require.Equal(t, summary(1, sixRuns), summary(5, lastFirst))
 	}
+}
+
+func TestStopKeepsAWorseFailureThatWasUnderWay(t *testing.T) {
+	began := make(chan struct{})
+	c := fake(t, SeedPlan{Seeds: 2, From: 1}, func(c sim.Config) sim.Report {
+		if c.Seed == 2 {
+			close(began)
+		}
+		<-began
+		return sixRuns(c)
+	})
+	c.Jobs, c.StopAtFailure = 2, true
+	_, s := results(c)
+	require.Equal(t, ExitUnsafe, s.Code)
+}
+
+func TestFewRunsWaitForASlowOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var begun atomic.Int64
+		var besideTheFirst int64
+		c := fake(t, SeedPlan{Seeds: 10 * maxAhead, From: 1}, func(c sim.Config) sim.Report {
+			if c.Seed == 1 {
+				synctest.Wait()
+				besideTheFirst = begun.Load()
+			}
+			begun.Add(1)
+			return sim.Report{Verdict: sim.Pass}
+		})
+		c.Jobs = 2
+		_, s := results(c)
+		require.EqualValues(t, 10*maxAhead, s.Seeds)
+		require.Less(t, besideTheFirst, int64(3*maxAhead))
+	})
+}
+
+func TestShrinkingStaysWithItsFinding(t *testing.T) {
+	r := rerunner{wanted: sixRuns(sim.Config{Seed: 3})}
+	require.True(t, r.fails(sixRuns(sim.Config{Seed: 4})))
+	require.False(t, r.fails(sixRuns(sim.Config{Seed: 2})))
 }
 
 func TestARunCountsOnlyWhatItHasChecked(t *testing.T) {

@@ -101,3 +101,6 @@ func (p *SeedPlan) ProfileNames() (names []string) {
 	slices.Sort(names)
 	return slices.Compact(names)
 }
+
+// Sharded reports whether other campaigns run the rest of the seeds.
+func (p *SeedPlan) Sharded() bool { return p.stride > 1 }

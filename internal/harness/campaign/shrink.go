@@ -124,8 +124,9 @@ func (x *rerunner) world(s schedule.Schedule) sim.Config {
 	return world
 }
 
+// fails reports whether a run has the same finding. Another check of the same oracle may stand for another bug.
 func (x *rerunner) fails(r sim.Report) bool {
-	return r.Oracle == x.wanted.Oracle && r.Verdict == x.wanted.Verdict
+	return r.Oracle == x.wanted.Oracle && r.Verdict == x.wanted.Verdict && r.Evidence.Location == x.wanted.Evidence.Location
 }
 
 // ending is what a run tells of its schedule.

@@ -129,7 +129,7 @@ func (t *Tally) profile(world sim.Config) *ProfileTally {
 	return p
 }
 
-func (t *Tally) addFailure(o outcome) *Failure {
+func (o outcome) failure() Failure {
 	f := Failure{
 		Seed: o.world.Seed, Verdict: o.report.Verdict.String(), Oracle: string(o.report.Oracle), Message: o.report.Message,
 		Command: ReplayCommand(o.world) + " --trace", Profile: o.world.Profile, World: seedFlags(o.world), Code: ExitOfVerdict(o.report.Verdict),
@@ -140,10 +140,14 @@ func (t *Tally) addFailure(o outcome) *Failure {
 		f.Command = runTwiceCommand(o.world)
 		f.Location, f.Explain = "", f.Command
 	}
+	return f
+}
+
+func (t *Tally) addFailure(o outcome) *Failure {
 	if o.differs {
 		t.Differing++
 	}
-	t.Failures = append(t.Failures, f)
+	t.Failures = append(t.Failures, o.failure())
 	return &t.Failures[len(t.Failures)-1]
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"lockd/raft"
+	"lockd/sim/internal/probe"
 )
 
 // checkNoOtherLease checks a new leader: no earlier leader may still answer reads by lease. The last vote of an
@@ -49,6 +50,7 @@ func (p *leasePromise) noteRequest(lease *raft.Lease, now time.Duration) {
 // checkLeasePromised checks a promise as it leaves. A restarted member keeps still for its configured election timeout,
 // or for as long as a record says, so a longer promise needs such a record.
 func (j *Judge) checkLeasePromised(m Member, reply *raft.LeaseReply) {
+	j.env.CountChecked(probe.LeasePromises)
 	v := j.view(m)
 	if reply.Length > max(m.ElectionTimeout(), v.recordedLease) {
 		j.fail(Leasing, "server %d promises a lease of %v, and has recorded none that long", m.ID(), reply.Length)

@@ -32,41 +32,45 @@ func (j *Judge) checkAnswer(m *process, c *call, answer server.Answer) {
 	if c.stopping && c.traits.Path != operation.Local {
 		j.fail(Reply, "server %d is stopping, and takes a call: %s", m.id, j.describe(c.Request))
 	}
-	switch wrong := j.wrongIn(m, c, answer); {
-	case wrong == "":
-	case c.traits.Path == operation.Read: // the complaint has the wrong fields, and the others would distract
-		j.fail(Reply, "server %d gives a wrong answer to %s: %s", m.id, j.describe(c.Request), wrong)
-	default:
-		j.fail(Reply, "server %d answers %s with %s: %s", m.id, j.brief(c.Request), j.brief(answer), wrong)
-	}
+	j.checkContent(m, c, answer)
 	j.checkAnswerTime(m, c, answer)
 }
 
-// wrongIn says what is wrong with an answer that is no refusal. Empty: nothing.
-func (j *Judge) wrongIn(m *process, c *call, answer server.Answer) string {
+// checkContent checks an answer that is no refusal. Each kind is reported from a line of its own, by which a campaign
+// tells its findings apart.
+func (j *Judge) checkContent(m *process, c *call, answer server.Answer) {
+	report := func(wrong string) {
+		switch {
+		case wrong == "":
+		case c.traits.Path == operation.Read: // the complaint has the wrong fields, and the others would distract
+			j.fail(Reply, "server %d gives a wrong answer to %s: %s", m.id, j.describe(c.Request), wrong)
+		default:
+			j.fail(Reply, "server %d answers %s with %s: %s", m.id, j.brief(c.Request), j.brief(answer), wrong)
+		}
+	}
 	switch a := answer.(type) {
 	case lockfsm.Result:
-		return j.wrongResult(m, c, a)
+		report(j.wrongResult(m, c, a))
 	case server.Holding:
-		return j.wrongHolding(m, c, server.ItemAnswer{Holding: a})
+		report(j.wrongHolding(m, c, server.ItemAnswer{Holding: a}))
 	case server.BatchAnswered:
-		return j.wrongBatch(m, c, a)
+		report(j.wrongBatch(m, c, a))
 	case server.Revoked:
-		return j.wrongRevoked(c.Request.(lockfsm.Revoke), a)
+		report(j.wrongRevoked(c.Request.(lockfsm.Revoke), a))
 	case server.Watched: // the watcher that has asked has the rest checked
 		progress := a.Reset == 0 && !a.Synced && len(a.Events) == 0
 		lags := m.server.Machine().Revision() < c.applied+c.behind && m.server.Behind() > 0 // a late heartbeat may lower that
-		return unless(!progress || !lags, "it has lacked committed entries all the while")
-	case server.HistoryListed:
-		return "" // the watcher that has asked has it checked
+		report(unless(!progress || !lags, "it has lacked committed entries all the while"))
+	case server.HistoryListed: // the watcher that has asked has it checked
 	case server.Transferred:
-		return unless(a.Leader != m.id && a.Leader != 0 && a.Leader == m.Status().Leader, "that is not the new leader")
+		report(unless(a.Leader != m.id && a.Leader != 0 && a.Leader == m.Status().Leader, "that is not the new leader"))
 	case server.MembersChanged:
-		return j.wrongChange(c.Request.(server.ChangeMembers).Change, a.Membership)
+		report(j.wrongChange(c.Request.(server.ChangeMembers).Change, a.Membership))
 	case server.Inspected:
-		return j.wrongInspection(m, a)
+		report(j.wrongInspection(m, a))
+	default:
+		report(j.wrongQueryAnswer(m, c, answer))
 	}
-	return j.wrongQueryAnswer(m, c, answer)
 }
 
 func (j *Judge) wrongResult(m *process, c *call, result lockfsm.Result) string {

@@ -12,7 +12,7 @@ var subjects = [...]struct {
 	subject probe.Subject
 }{
 	{Election, probe.Elections},
-	{Leasing, probe.Elections},
+	{Leasing, probe.LeasePromises},
 	{Completeness, probe.LeaderLogs},
 	{Matching, probe.AppliedEntries},
 	{Monotonic, probe.Steps},
@@ -34,7 +34,7 @@ var subjects = [...]struct {
 	{Ownership, probe.GuardedCommands},
 	{Tokens, probe.Grants},
 	{Exclusion, probe.Grants},
-	{FirstCome, probe.Grants},
+	{FirstCome, probe.WaiterGrants},
 	{DeadSession, probe.Grants},
 	{HolderLimit, probe.ShapedGrants},
 	{Seating, probe.ShapedGrants},
@@ -51,7 +51,7 @@ var subjects = [...]struct {
 	{LockHistory, probe.LockHistories},
 	{Fencing, probe.Writes},
 	{Encoding, probe.Encodings},
-	{Linearizable, probe.Histories},
+	{Linearizable, probe.WholeHistories},
 	{Sweep, probe.Histories},
 	{Liveness, probe.Healings},
 }

@@ -29,6 +29,8 @@ func (j *Judge) CheckHistory(h *linearizability.History, events []trace.ID) {
 	j.env.CountChecked(probe.Histories)
 	if verdict.Skipped > 0 {
 		j.hit(probe.HistoryLeftToSweep)
+	} else {
+		j.env.CountChecked(probe.WholeHistories)
 	}
 }
 

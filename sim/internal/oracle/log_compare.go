@@ -20,7 +20,11 @@ func (j *Judge) compare(expected lockfsm.Applied, command lockfsm.Command) {
 		j.wrongGrant(acquire.Name, acquire.Session, result.Token)
 	}
 	for _, s := range j.applied.Settled {
-		if s.Result.Status == lockfsm.OK && j.model.Sessions[s.Result.Session] == nil {
+		if s.Result.Status != lockfsm.OK {
+			continue
+		}
+		j.env.CountChecked(probe.WaiterGrants)
+		if j.model.Sessions[s.Result.Session] == nil {
 			j.wrongSettlement(s) // its consequences are not the fault
 		}
 	}

@@ -16,6 +16,7 @@ func (s Subject) String() string { return subjectNames[s] }
 // The subjects.
 var (
 	Elections       = subject("elections")
+	LeasePromises   = subject("promises of a lease")
 	LeaderLogs      = subject("logs of new leaders")
 	AppliedEntries  = subject("entries applied again")
 	Steps           = subject("steps of nodes")
@@ -33,6 +34,7 @@ var (
 	Commands        = subject("committed commands")
 	GuardedCommands = subject("commands under access rules")
 	Grants          = subject("grants")
+	WaiterGrants    = subject("grants to waiters")
 	ShapedGrants    = subject("grants in runs with lock modes")
 	Queues          = subject("heads of queues")
 	Sets            = subject("granted sets")
@@ -46,5 +48,6 @@ var (
 	Writes          = subject("writes to the resource")
 	Encodings       = subject("decoded messages")
 	Histories       = subject("histories of runs")
+	WholeHistories  = subject("histories searched in full")
 	Healings        = subject("healed clusters")
 )
