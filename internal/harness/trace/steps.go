@@ -37,8 +37,8 @@ func (s *Steps) AddFault(format string, arguments ...any) {
 	}
 }
 
-// AddFailure adds where a check or an assertion has failed, given the stack at that time.
-func (s *Steps) AddFailure(stack string) {
+// AddPanic adds where a check or an assertion has failed, given the stack at that time.
+func (s *Steps) AddPanic(stack string) {
 	functions := Functions(stack)
 	s.Add("the drill fails in %s", strings.Join(functions[:min(4, len(functions))], " < "))
 }

@@ -124,7 +124,7 @@ func (d *drill) run(begin func()) (work int64, err error) {
 		if err != nil {
 			stack := string(debug.Stack())
 			d.watch.series.FailedAt = evidence.Locate(stack)
-			d.watch.series.Steps.AddFailure(stack)
+			d.watch.series.Steps.AddPanic(stack)
 		}
 		work = d.watch.work
 	}()
