@@ -52,6 +52,7 @@ func TestWhichDamageNeedsAnOperator(t *testing.T) {
 	} {
 		r := run{members: c.members, history: nothingChosen()}
 		require.Equal(t, c.stuck, r.mayBeStuck(false), c.name)
+		require.Equal(t, c.name == "two lost votes", r.mayBeStuck(true), "%s, beside a leader", c.name)
 		stuck, wrong := r.heal()
 		require.Nil(t, wrong, c.name)
 		require.Equal(t, c.stuck, stuck, c.name)

@@ -33,7 +33,7 @@ func shrinkCommand() *cobra.Command {
 		Long: `Find the fewest faults with which a run still fails, and write them to a schedule file, for replay.
 
 ` + runNameHelp + `First the faults of the run are recorded and replayed, and the same oracle has to
-fire. Then faults, spans of time, servers, clients and their operations are removed for as long as that oracle fires.
+fire. Then faults, spans of time, servers, clients and their operations are removed for as long as the same check fails.
 The result is replayed once more. Most failures take less than a second, and one that needs a coincidence a minute or
 two. If --max-runs or --cpu ends the search, the smallest schedule so far is written.
 

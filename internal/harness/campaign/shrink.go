@@ -59,8 +59,8 @@ func (e *NotReproducedError) Error() string {
 	return fmt.Sprintf("%s fired, and with the same %d faults the run ends in: %v %s", e.First.Oracle, e.Faults, e.Again.Verdict, e.Again.Oracle)
 }
 
-// Shrink runs a world to record its faults, and once more to see that they alone make the same judge fire. Then it
-// takes faults away for as long as that judge fires, and runs what is left a last time.
+// Shrink runs a world to record its faults, and once more to see that they alone make the same check fail. Then it
+// takes faults away for as long as that check fails, and runs what is left a last time.
 // When ctx ends or a world stalls, it returns the best schedule so far.
 func (s *Shrinker) Shrink(ctx context.Context, world sim.Config) (Shrunk, error) {
 	var result Shrunk
