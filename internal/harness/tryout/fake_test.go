@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,12 @@ import (
 )
 
 const ttl = 3 * time.Second
+
+// jitter is a short delay that depends only on the virtual time and on who asks. It keeps drivers from acting at the
+// same instant, where Go's scheduler would decide their order, and a seed would not repeat its run.
+func jitter(who int) time.Duration {
+	return time.Duration(1 + rand.NewPCG(uint64(time.Now().UnixNano()), uint64(who)).Uint64()%100_000)
+}
 
 // fakeSystem is a lock service in virtual time. Its drivers poll, renew, and count their leases on the clock.
 type fakeSystem struct {
@@ -75,10 +82,10 @@ func (s *fakeSystem) isUp() bool {
 	return time.Now().After(s.downUntil) && (s.faults < 2 || !s.has("no-reconnect"))
 }
 
-func (s *fakeSystem) startDriver(int, func() testbed.Filter) (process, error) {
+func (s *fakeSystem) startDriver(number int, _ func() testbed.Filter) (process, error) {
 	d := &fakeDriver{fakeSystem: s, answers: make(chan driver.Answer, 100)}
 	go func() {
-		for alive := true; alive && sleep(context.Background(), 30*time.Millisecond); {
+		for alive := true; alive && sleep(context.Background(), 30*time.Millisecond+jitter(number)); {
 			s.locked(func() {
 				if alive = !d.killed; alive {
 					d.step()

@@ -2,23 +2,15 @@ package tryout
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"lockd/internal/harness/bubble"
 )
 
-func tryStore(t *testing.T, bug string, proxied bool) (result Result) {
-	synctest.Test(t, func(t *testing.T) {
-		var err error
-		system := &storeSystem{bug: bug, keys: map[string]key{}}
-		result, err = Run(t.Context(), Config{System: system, Clients: 24, Proxied: proxied, TTL: ttl, Progress: func(string) {}})
-		require.NoError(t, err)
-		require.Less(t, result.Log.Now(), 3*time.Minute)
-		bubble.Settle() // for the messages that a link delays
-	})
+func tryStore(t *testing.T, bug string, proxied bool) Result {
+	system := &storeSystem{bug: bug, keys: map[string]key{}}
+	result := runRepeatably(t, Config{System: system, Clients: 24, Proxied: proxied, TTL: ttl, Progress: func(string) {}})
+	require.Less(t, result.Log.Event(result.Log.Last()).At, 3*time.Minute)
 	return result
 }
 

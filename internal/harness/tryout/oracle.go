@@ -37,8 +37,9 @@ type claims struct {
 
 // contradictions are reasons why a client can't hold the lock any more.
 type contradictions struct {
-	rival  *client // has said that it holds the lock
-	higher uint64  // a token that was granted to another request
+	rival   *client // has said that it holds the lock
+	higher  uint64  // a token that was granted to another request
+	inOrder bool    // that grant was the later one, so nothing is wrong with the tokens
 }
 
 // tick is how often watch looks at the clock.
@@ -125,8 +126,17 @@ func (g *group) takeGrant(r reply) {
 	l.highest = max(l.highest, c.token)
 	for _, other := range g.rivals(c) {
 		if other.token <= c.token {
-			other.known.higher = c.token
+			g.outrank(other, r)
 		}
+	}
+}
+
+// outrank notes a grant that has arrived while a holder's token is no higher. A fault may have delayed that grant, and
+// then it may be the earlier one. If a late unlock would explain it as well, it shows neither bug.
+func (g *group) outrank(holder *client, grant reply) {
+	mayBeEarlier := grant.asked < holder.holding.From && grant.from.faultEnded > grant.asked
+	if !mayBeEarlier || !g.followsLateUnlock(holder) {
+		holder.known.higher, holder.known.inOrder = grant.Token, !mayBeEarlier && grant.Token > holder.token
 	}
 }
 
@@ -160,12 +170,20 @@ func (g *group) takeClaim(c *client, r reply) {
 	case c.asked.rival != nil:
 		g.convictOfTwoHolders(c, c.asked.rival)
 	case c.asked.higher != 0 && len(rivals) == 0 && !g.tokensFall: // with rivals, their answers decide
-		g.tell(c.lock, trace.Note, fmt.Sprintf("token %d was granted before that", c.asked.higher))
-		if g.tokensFall = !c.excused && r.at-c.holding.From < g.margin(); g.tokensFall {
-			g.report(c.lock.no(tokens, fallingToken))
-		} else {
-			g.convictOfLoss(c, outranked)
-		}
+		g.convictOfLowToken(c, r.at)
+	}
+}
+
+func (g *group) convictOfLowToken(c *client, claimed time.Duration) {
+	g.tell(c.lock, trace.Note, fmt.Sprintf("token %d was granted before that", c.asked.higher))
+	switch {
+	case c.excused || claimed-c.holding.From >= g.margin():
+		g.convictOfLoss(c, outranked)
+	case c.asked.inOrder:
+		g.convictOfLoss(c, g.blames.twoHolders)
+	default:
+		g.tokensFall = true
+		g.report(c.lock.no(tokens, fallingToken))
 	}
 }
 

@@ -2,6 +2,8 @@ package tryout
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -10,11 +12,25 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"lockd/internal/harness/bubble"
 	"lockd/internal/product/boottime"
 )
 
 func fake(flaws string, faults ...string) Config {
 	return Config{System: &fakeSystem{flaws: flaws, locks: map[string]lease{}}, Clients: 6, Faults: faults, TTL: ttl, Progress: func(string) {}}
+}
+
+// runRepeatably lets all drivers start at once. Otherwise Go's scheduler would decide which of them wait.
+func runRepeatably(t *testing.T, config Config) (result Result) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRun(config, boottime.Now)
+		r.starting = make(chan struct{}, config.Clients)
+		var err error
+		result, err = r.execute(t.Context())
+		require.NoError(t, err)
+		bubble.Settle() // for the messages that a link delays
+	})
+	return result
 }
 
 func with(result Result, word string) string {
@@ -76,22 +92,36 @@ func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
 	} {
 		t.Run(c.flaws+"/"+c.fault, func(t *testing.T) {
 			for seed := range uint64(3) {
-				synctest.Test(t, func(t *testing.T) {
-					config := fake(c.flaws, strings.Fields(c.fault)...)
-					config.Seed = seed
-					result, err := Run(t.Context(), config)
-					require.NoError(t, err)
-					no := with(result, "no")
-					if c.flaws == "release-by-name" { // a paused client that it robs does not know that either
-						no = strings.TrimPrefix(no, "pause ")
-					}
-					require.Equal(t, c.no, no, remarks(result))
-					require.Equal(t, c.untested, strings.Join(strings.Fields(strings.Replace(with(result, "not tested"), "network", "", 1)), " "))
-					require.Regexp(t, c.words, remarks(result))
-				})
+				config := fake(c.flaws, strings.Fields(c.fault)...)
+				config.Seed = seed
+				result := runRepeatably(t, config)
+				no := with(result, "no")
+				if c.flaws == "release-by-name" { // a paused client that it robs does not know that either
+					no = strings.TrimPrefix(no, "pause ")
+				}
+				require.Equal(t, c.no, no, remarks(result))
+				require.Equal(t, c.untested, strings.Join(strings.Fields(strings.Replace(with(result, "not tested"), "network", "", 1)), " "))
+				require.Regexp(t, c.words, remarks(result))
 			}
 		})
 	}
+}
+
+// The other tests demand exact answers of random situations, which is reliable only if their runs repeat.
+func TestASeedRepeatsItsRunInVirtualTime(t *testing.T) {
+	tryFake := func() Result { return runRepeatably(t, fake("release-by-name", "100ms")) }
+	require.Equal(t, events(tryFake()), events(tryFake()))
+	require.Equal(t, events(tryStore(t, "none", true)), events(tryStore(t, "none", true)))
+}
+
+// events are sorted, because groups that begin at the same instant write to the log in any order.
+func events(result Result) (lines []string) {
+	for id := result.Log.First(); id <= result.Log.Last(); id++ {
+		e := result.Log.Event(id)
+		lines = append(lines, fmt.Sprintf("%012d %s", e.At, e.Text))
+	}
+	slices.Sort(lines)
+	return lines
 }
 
 func TestWaitersThatExitWhileTheyAreSlowGiveNoSample(t *testing.T) {

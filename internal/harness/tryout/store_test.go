@@ -31,6 +31,7 @@ type key struct {
 
 type storeDriver struct {
 	*storeSystem
+	number   int
 	filter   testbed.Filter
 	ctx      context.Context
 	kill     context.CancelFunc
@@ -51,8 +52,11 @@ var errReset = errors.New("connection reset")
 
 func (s *storeSystem) runFault(string) error { return nil }
 
-func (s *storeSystem) startDriver(_ int, newFilter func() testbed.Filter) (process, error) {
-	d := &storeDriver{storeSystem: s, filter: newFilter(), requests: make(chan driver.Request, 1), answers: make(chan driver.Answer, 1)}
+func (s *storeSystem) startDriver(number int, newFilter func() testbed.Filter) (process, error) {
+	d := &storeDriver{
+		storeSystem: s, number: number, filter: newFilter(),
+		requests: make(chan driver.Request, 1), answers: make(chan driver.Answer, 1),
+	}
 	if s.bug == "bypasses the proxy" {
 		d.filter(true, []byte("which server has the lock?"))
 		d.filter = func(bool, []byte) bool { return true }
@@ -74,10 +78,12 @@ func (s *storeSystem) startDriver(_ int, newFilter func() testbed.Filter) (proce
 
 // sleep is also where a pause or a kill takes effect.
 func (d *storeDriver) sleep(duration time.Duration) {
-	sleep(d.ctx, duration)
+	who := d.number + int(duration) // which tells the goroutines of one driver apart
+	sleep(d.ctx, duration+jitter(who))
 	if resumed := d.resumed.Load(); resumed != nil {
 		select {
 		case <-*resumed:
+			sleep(d.ctx, jitter(who))
 		case <-d.ctx.Done():
 		}
 	}
