@@ -1,0 +1,55 @@
+package try
+
+import (
+	"os/exec"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"lockd/bench/internal/servers"
+	"lockd/bench/service"
+)
+
+const reportedDriver = "/usr/bin/python3 -B ../../bench/try/testdata/reported/driver.py "
+
+// The locks model public bug reports, and were written without knowledge of the situations of chaos try. So they
+// measure what it finds, as long as no situation is added for the sake of one of them.
+func TestReportedBugsAreFound(t *testing.T) {
+	needBinaries(t)
+	list, err := exec.Command("sh", "-c", reportedDriver+"--list").Output()
+	require.NoError(t, err)
+	names := strings.Fields(string(list))
+	var found [3]atomic.Int64 // by seed
+	t.Run("of", func(t *testing.T) {
+		for i := range found {
+			t.Run("sound", func(t *testing.T) { require.Empty(t, complaints(t, "sound", i)) })
+			for _, name := range names {
+				t.Run(name, func(t *testing.T) {
+					if complaints(t, name, i) != "" {
+						found[i].Add(1)
+					}
+				})
+			}
+		}
+	})
+	for i := range found {
+		t.Logf("%s finds %d of %d", seed(i), found[i].Load(), len(names))
+		assert.GreaterOrEqual(t, found[i].Load(), int64(10))
+	}
+}
+
+// complaints tries a lock beside others, and returns the questions with a no, except the one that every lease has.
+func complaints(t *testing.T, name string, offset int) string {
+	t.Parallel()
+	redis, began := start(t, servers.Installed(service.Redis)), time.Now()
+	flags := append(proxying(redis.Endpoints...), crashing(t, redis), seed(offset))
+	answers, output := try(t, reportedDriver+name+" redis://"+redis.Endpoints[0], flags...)
+	delete(answers, "unguarded")
+	t.Logf("%s %s: %.0f s; no: %s\n%s", name, seed(offset), time.Since(began).Seconds(), with(answers, "no"), output)
+	assert.Less(t, time.Since(began), 3*time.Minute)
+	return with(answers, "no")
+}
