@@ -5,13 +5,10 @@ import sys
 import time
 
 import redis  # type: ignore
-
-sys.dont_write_bytecode = True
+from locks import WRONG, Sound
 
 
 def main(args: list[str]) -> None:
-    from locks import WRONG, Sound  # Imported late, so that it leaves no __pycache__.
-
     kinds = {"sound": Sound, **WRONG}
     if args == ["--list"]:
         print("\n".join(WRONG))
