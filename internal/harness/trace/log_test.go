@@ -99,3 +99,8 @@ func TestFunctionsBeginAtTheCheck(t *testing.T) {
 	}()
 	check()
 }
+
+func TestFunctionsAreFoundInADirectoryWithASpace(t *testing.T) {
+	const stack = "lockd/sim.(*world).check(0x1)\n\t/My Projects/lockd/sim/world.go:12 +0x1d\n"
+	require.Equal(t, []string{"world.check (sim/world.go:12)"}, Functions(stack))
+}

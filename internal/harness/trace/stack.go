@@ -7,7 +7,7 @@ import (
 )
 
 // frame matches a function of this module in a stack that Go has printed, and its file and line.
-var frame = regexp.MustCompile(`(?m)^lockd/((?:\S+/)?)(\w+)\.(\S+)\(.*\)\n\t\S*/([^/\s]+:\d+)`)
+var frame = regexp.MustCompile(`(?m)^lockd/((?:\S+/)?)(\w+)\.(\S+)\(.*\)\n\t.*/([^/\s]+:\d+)`)
 
 // reporter matches the functions that only pass a failure on.
 var reporter = regexp.MustCompile(`(^|\.)([fF]ail|assert|assertf|must|[vV]iolated|func\d+)$`)
