@@ -28,7 +28,7 @@ func TestALocalLockFailsItsTrialAndNoPasswordGetsOut(t *testing.T) {
 	t.Setenv("TMPDIR", directory)
 	page, answers := filepath.Join(directory, "run.html"), filepath.Join(directory, "run.json")
 	driver := `echo "can't open $0, or ${0#*ci:}" >&2; ` + localLock(`echo '{"held":true}'`)
-	code, output := executeAndCapture(t, "try", "--ttl", "1m", "--clients", "6", "--html", page, "--json", answers,
+	code, output := executeAndCapture(t, "try", "--ttl", "20s", "--clients", "6", "--html", page, "--json", answers,
 		"--fault", "echo made-up-password", "--", "sh", "-c", driver, "redis://ci:made-up-password@127.0.0.1:1")
 	require.Equal(t, campaign.ExitUnsafe, code, output)
 	require.Regexp(t, `(?s)exclusion: no.*is granted the lock.*is granted the lock.*\ncrash .*\? +not tested\n.*not safe for anything.*verdict: fail`, output)
