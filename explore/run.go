@@ -20,6 +20,7 @@ func newRun(b Bounds) *run {
 // replay takes all actions of a path. It returns their transcript, and the violation to which they lead.
 func replay(b Bounds, path []action) (text string, wrong *Violation) {
 	r := newRun(b)
+	wrong = checkCluster(r.members, r.history)
 	for _, a := range path {
 		wrong = r.step(a)
 	}

@@ -118,6 +118,8 @@ func (x *exploration) run(ctx context.Context, out io.Writer) error {
 // conclusion says how far the exploration got.
 func conclusion(r explore.Report) string {
 	switch {
+	case r.Violation != nil && r.Steps == 0:
+		return fmt.Sprintf("%v, in the initial state", r.Violation)
 	case r.Violation != nil:
 		return fmt.Sprintf("%v, after %s", r.Violation, counted(r.Depth+1, "action"))
 	case r.Exhausted:

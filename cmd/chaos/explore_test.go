@@ -40,9 +40,10 @@ func TestACancelledExplorationWritesItsResult(t *testing.T) {
 
 // A search for a mutant reads the result of the explorer, which names the command that finds the failure again.
 func TestExplorationThatFails(t *testing.T) {
-	found := explore.Report{States: 5, Depth: 2, Unfinished: true, Violation: &explore.Violation{Invariant: explore.Durability, Message: "gone"}}
+	found := explore.Report{States: 5, Steps: 7, Depth: 2, Unfinished: true, Violation: &explore.Violation{Invariant: explore.Durability, Message: "gone"}}
 	require.Equal(t, campaign.ExitUnsafe, explorationCode(found))
 	require.Equal(t, "durability: gone, after 3 actions", conclusion(found))
+	require.Equal(t, "durability: gone, in the initial state", conclusion(explore.Report{States: 1, Violation: found.Violation}))
 	x := exploration{bounds: explore.Bounds{Nodes: 3, Depth: 9, Terms: 4, Removed: 1, Timeouts: 4, Corruptions: 2, Heal: true}}
 	content, err := json.Marshal(explored{Failed: x.failures(found), CPU: 1.5})
 	require.NoError(t, err)

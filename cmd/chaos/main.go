@@ -3,7 +3,7 @@
 //	chaos run --seeds 1000       runs many seeds, and groups their failures into findings
 //	chaos replay swarm/17        repeats a run, and can print its timeline
 //	chaos explain swarm/17       shrinks a failing run, and says what led to the failure
-//	chaos shrink swarm/17        finds the fewest faults that still make the same oracle fire
+//	chaos shrink swarm/17        finds the fewest faults that still make the same check fail
 //	chaos test ./...             runs Go tests so that each seed of package clienttest repeats exactly
 //	chaos try -- COMMAND         tests any lock under faults, through a small driver
 //	chaos check FILE             checks a recorded history of any lock service

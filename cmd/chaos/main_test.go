@@ -105,3 +105,10 @@ func TestAnOracleMayBeChosenForASchedule(t *testing.T) {
 	require.Equal(t, campaign.ExitPass, execute([]string{"replay", file, "--oracle", "guarantees"}))
 	require.Equal(t, campaign.ExitUsage, execute([]string{"replay", file, "--oracle", "nonsense"}))
 }
+
+func TestAProfileWithoutASeedGetsAHint(t *testing.T) {
+	for _, profile := range []string{"raft", campaign.AllProfiles} {
+		_, output := executeAndCapture(t, "replay", profile)
+		require.Contains(t, output, "add a seed, as in "+profile+"/14")
+	}
+}

@@ -32,8 +32,8 @@ func shrinkCommand() *cobra.Command {
 		Example: "chaos shrink rollbacks/14 --save-schedule schedule.json",
 		Long: `Find the fewest faults with which a run still fails, and write them to a schedule file, for replay.
 
-` + runNameHelp + `First the faults of the run are recorded and replayed, and the same oracle has to
-fire. Then faults, spans of time, servers, clients and their operations are removed for as long as the same check fails.
+` + runNameHelp + `First the faults of the run are recorded and replayed, and the same check has to
+fail. Then faults, spans of time, servers, clients and their operations are removed for as long as that check fails.
 The result is replayed once more. Most failures take less than a second, and one that needs a coincidence a minute or
 two. If --max-runs or --cpu ends the search, the smallest schedule so far is written.
 
@@ -108,12 +108,15 @@ func (s *shrinking) shrink(ctx context.Context, world sim.Config, out io.Writer)
 }
 
 func printNotReproduced(out io.Writer, e *campaign.NotReproducedError) {
-	faults := counted(e.Faults, "fault")
+	faults, ending := counted(e.Faults, "fault"), fmt.Sprint(e.Again.Verdict, " ", e.Again.Oracle)
+	if first, again := e.First.Evidence.Location, e.Again.Evidence.Location; e.Again.Oracle == e.First.Oracle && again != first {
+		ending += fmt.Sprintf(", at %s instead of %s", again, first)
+	}
 	if e.Shrunk {
-		fmt.Fprintf(out, "%s fired with %s, but the same run again ends in: %v %s\n", e.First.Oracle, faults, e.Again.Verdict, e.Again.Oracle)
+		fmt.Fprintf(out, "%s fired with %s, but the same run again ends in: %s\n", e.First.Oracle, faults, ending)
 		return
 	}
-	fmt.Fprintf(out, "%s fired (%s), but the replay of the recorded schedule with %s ends in: %v %s\n", e.First.Oracle, e.First.Message, faults, e.Again.Verdict, e.Again.Oracle)
+	fmt.Fprintf(out, "%s fired (%s), but the replay of the recorded schedule with %s ends in: %s\n", e.First.Oracle, e.First.Message, faults, ending)
 }
 
 // printShrunk prints what came of the search, and which limit ended it if there was one.

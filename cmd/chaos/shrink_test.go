@@ -122,3 +122,12 @@ func TestAScheduleThatCannotBeWrittenIsPrinted(t *testing.T) {
 	require.Contains(t, out, `{"fault":"kill","number":7`)
 	require.FileExists(t, filepath.Join(folder, "figures.json"))
 }
+
+func TestAReplayThatFailsAnotherCheckNamesBoth(t *testing.T) {
+	var e campaign.NotReproducedError
+	e.First.Oracle, e.First.Evidence.Location = "reply", "sim/a.go:1"
+	e.Again.Oracle, e.Again.Evidence.Location = "reply", "sim/b.go:2"
+	var out bytes.Buffer
+	printNotReproduced(&out, &e)
+	require.Contains(t, out.String(), "reply, at sim/b.go:2 instead of sim/a.go:1")
+}

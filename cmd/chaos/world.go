@@ -91,7 +91,7 @@ func (t *target) worldOfArgument(command *cobra.Command, arguments []string) (si
 		}
 		return t.World(t.seed)
 	}
-	if _, err := campaign.ProfileNamed(arguments[0]); err == nil && !isFile(arguments[0]) {
+	if _, err := campaign.ProfileNamed(arguments[0]); (err == nil || arguments[0] == campaign.AllProfiles) && !isFile(arguments[0]) {
 		return sim.Config{}, fmt.Errorf("%[1]s is a profile: add a seed, as in %[1]s/14", arguments[0])
 	}
 	match := runPattern.FindStringSubmatch(arguments[0])
