@@ -126,18 +126,15 @@ func (g *group) takeGrant(r reply) {
 	l.highest = max(l.highest, c.token)
 	for _, other := range g.rivals(c) {
 		if other.token <= c.token {
-			g.outrank(other, r)
+			other.known.higher, other.known.inOrder = c.token, other.token < c.token && !g.mayPrecede(r, other)
 		}
 	}
 }
 
-// outrank notes a grant that has arrived while a holder's token is no higher. A fault may have delayed that grant, and
-// then it may be the earlier one. If a late unlock would explain it as well, it shows neither bug.
-func (g *group) outrank(holder *client, grant reply) {
-	mayBeEarlier := grant.asked < holder.holding.From && grant.from.faultEnded > grant.asked
-	if !mayBeEarlier || !g.followsLateUnlock(holder) {
-		holder.known.higher, holder.known.inOrder = grant.Token, !mayBeEarlier && grant.Token > holder.token
-	}
+// mayPrecede reports whether a fault may have kept a grant on its way since before that of a holder.
+func (g *group) mayPrecede(grant reply, holder *client) bool {
+	since := holder.holding.From
+	return grant.asked < since && grant.from.faultEnded > max(grant.asked, since-g.margin())
 }
 
 // rivals returns the other holders of a client's lock that have not said no.

@@ -19,8 +19,8 @@ func TestAHigherTokenBesideAHolderIsBlamedOnItsCause(t *testing.T) {
 		"after a late unlock":    {token: 6, lateUnlock: true, no: "late-unlock"},
 		"as a second holder":     {token: 6, no: "pause"},
 		"of a delayed grant":     {token: 6, delayed: true, no: "tokens"},
-		"with two explanations":  {token: 6, delayed: true, lateUnlock: true},
-		"the same token again":   {token: 5, no: "tokens"},
+		"with two explanations":  {token: 6, delayed: true, lateUnlock: true, no: "tokens"},
+		"the same token again":   {token: 5, lateUnlock: true, no: "tokens"},
 		"an old grant is no bug": {token: 4, delayed: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -30,6 +30,7 @@ func TestAHigherTokenBesideAHolderIsBlamedOnItsCause(t *testing.T) {
 			g.ctx, g.blames, holder.lock, other.lock, now = t.Context(), pause, l, l, 2*ttl
 
 			g.takeGrant(reply{Answer: driver.Answer{Token: 5}, from: holder, at: now})
+			other.faultEnded = ttl // during its wait, and too long ago to matter
 			if now += tick; c.delayed {
 				other.faultEnded = now
 			}

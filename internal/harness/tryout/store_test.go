@@ -78,7 +78,7 @@ func (s *storeSystem) startDriver(number int, newFilter func() testbed.Filter) (
 
 // sleep is also where a pause or a kill takes effect.
 func (d *storeDriver) sleep(duration time.Duration) {
-	who := d.number + int(duration) // which tells the goroutines of one driver apart
+	who := d.number + int(duration)
 	sleep(d.ctx, duration+jitter(who))
 	if resumed := d.resumed.Load(); resumed != nil {
 		select {
@@ -98,6 +98,7 @@ func (d *storeDriver) command(verb string, l *storeLease, run func(k *key) bool)
 	if !d.filter(true, []byte(verb)) {
 		return false, errReset
 	}
+	sleep(d.ctx, jitter(d.number<<8+len(verb))) // a link that heals delivers all its requests at once
 	d.mutex.Lock()
 	k := d.keys[l.name]
 	if !k.until.IsZero() && time.Now().After(k.until) {
