@@ -211,6 +211,7 @@ func (f fault) resume(a *aim) {
 	}
 	select {
 	case <-grantEnd:
+		time.Sleep(time.Nanosecond) // so that the contexts which were derived from that of the lock have ended too
 	case <-a.overtaken:
 	case <-time.After(time.Duration(f.Lasts)):
 	case <-f.ctx.Done():

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -60,6 +61,32 @@ func TestUnguardedProgramsPassWithShortPauses(t *testing.T) {
 			clienttest.Simulate(t, func(t *clienttest.Run) { test(t, false) }, clienttest.ShortPauses(), clienttest.Crashes(), clienttest.Seeds(4))
 		})
 	}
+}
+
+// The context of Do reads the clock. One that was derived from it ends only when other goroutines have run.
+func TestAProgramWithADerivedContextPassesWithShortPauses(t *testing.T) {
+	t.Parallel()
+	clienttest.Simulate(t, func(t *clienttest.Run) {
+		t.Copies(3, func(ctx context.Context, c *clienttest.Copy) {
+			locks := c.Locks(client.TTL(time.Second))
+			repeat(ctx, c, func() error {
+				return locks.Do(ctx, "counter", func(held context.Context) error {
+					derived, cancel := context.WithCancel(context.WithoutCancel(held))
+					context.AfterFunc(held, func() {
+						for range 100 {
+							runtime.Gosched()
+						}
+						cancel()
+					})
+					err := unchecked(derived, c, nil, func() {})
+					if derived.Err() == nil {
+						require.NoError(t, held.Err(), "the next call would be sent without the lock")
+					}
+					return err
+				})
+			})
+		})
+	}, clienttest.ShortPauses(), clienttest.Seeds(4))
 }
 
 func TestShortPausesDoNotHideAWriteThatTheUnlockHasNotWaitedFor(t *testing.T) {
