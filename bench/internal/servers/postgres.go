@@ -42,7 +42,9 @@ func Postgres(ctx context.Context, folder string) (*Servers, error) {
 		return nil, err
 	}
 	host, port, _ := net.SplitHostPort(addresses[0])
-	command := unprivileged(filepath.Join(binaries, "postgres"), "-D", folder, "-h", host, "-p", port, "-k", "")
+	// Without -F, recovery fsyncs every file, which takes half a lease on a busy machine. Only processes are killed
+	// here, so fsync would preserve nothing more.
+	command := unprivileged(filepath.Join(binaries, "postgres"), "-F", "-D", folder, "-h", host, "-p", port, "-k", "")
 	process, err := service.NewProcess(command, filepath.Join(folder, "postgres.log"))
 	if err != nil {
 		return nil, err
