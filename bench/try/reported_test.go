@@ -13,7 +13,7 @@ import (
 	"lockd/bench/service"
 )
 
-const reportedDriver = "/usr/bin/python3 -B ../../bench/try/testdata/reported/driver.py "
+const reportedDriver = "/usr/bin/python3 -B ../../bench/try/testdata/reported/reported.py "
 
 // The locks model public bug reports, and were written without knowledge of the situations of chaos try. So they
 // measure what it finds, as long as no situation is added for the sake of one of them.

@@ -4,6 +4,8 @@ They are models written by a language model from the reports, not the libraries'
 libraries as they are today. Whatever the original store, each runs on one Redis server that loses nothing in a restart.
 """
 
+from __future__ import annotations
+
 import time
 import uuid
 from contextlib import suppress

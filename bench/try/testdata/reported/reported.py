@@ -1,4 +1,6 @@
-"""A driver of chaos try for the locks in locks.py: driver.py NAME redis://host:port, or driver.py --list."""
+"""A driver of chaos try for the locks in locks.py: reported.py NAME redis://host:port, or reported.py --list."""
+
+from __future__ import annotations
 
 import json
 import sys
