@@ -31,6 +31,7 @@ type fakeSystem struct {
 	token     uint64
 	downUntil time.Time
 	faults    int
+	prepared  bool // the servers know what a driver sets up whenever it meets a new name
 }
 
 type lease struct {
@@ -48,6 +49,7 @@ type fakeDriver struct {
 	paused, killed bool
 	givenUp        bool // it has the lock, and does not believe so
 	firstName      string
+	lastName       string
 	pauses         int
 }
 
@@ -66,7 +68,7 @@ func (s *fakeSystem) runFault(command string) error {
 		if s.has("slow-restarts") && s.faults < 2 {
 			down = 5 * time.Second
 		}
-		s.downUntil, s.faults = time.Now().Add(down), s.faults+1
+		s.downUntil, s.faults, s.prepared = time.Now().Add(down), s.faults+1, false
 		if s.has("forgets") {
 			clear(s.locks)
 		}
@@ -175,9 +177,12 @@ func (d *fakeDriver) lock() *driver.Answer {
 	if d.has("local") || d.has("falls-back") && d.faults > 0 && time.Since(d.downUntil) > 2*ttl {
 		name = fmt.Sprintf("%p", d)
 	}
+	d.prepared, d.lastName = d.prepared || name != d.lastName, name
 	switch taken := time.Now().Before(d.locks[name].until) && !d.has("steals"); {
 	case !d.isUp():
 		return &driver.Answer{Error: "connection refused"}
+	case !d.prepared && d.has("prepares-once"):
+		return &driver.Answer{Error: "no such script"}
 	case taken && d.has("gives-up"):
 		return &driver.Answer{Held: new(false), Token: d.token}
 	case taken:

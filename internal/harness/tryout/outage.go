@@ -23,6 +23,9 @@ func serversFail(command string, attempts int) situation {
 }
 
 func (g *group) breakServers(command string, attempts int, holder, waiter, third *client) {
+	// A client that is new after the fault could set up what the servers have lost, and hide that the others don't.
+	g.request(third)
+	g.serveAll()
 	if !g.queue(holder, waiter) {
 		return
 	}

@@ -88,6 +88,7 @@ func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
 		{"stale-check", "100ms", "unguarded", "outage", "failed on an old connection"},
 		{"no-release", "100ms", "handover unguarded", "", notReleased},
 		{"fixed-lease no-renewal", "100ms", "", "renewal pause late-unlock unguarded fencing", "lasts 1[12]s or more"},
+		{"prepares-once", "100ms", "unguarded recovery", "outage", "no such script"},
 		{"no-reconnect", "100ms 100ms", "unguarded recovery", "outage", `within 30s; its last error: "connection refused"`},
 	} {
 		t.Run(c.flaws+"/"+c.fault, func(t *testing.T) {
