@@ -79,6 +79,15 @@ var upgradeProbes = []string{
 	"members run programs of different versions", "the version in force rises in a cluster that was mixed", "a program is too old for what is in force",
 }
 
+// countedByOracles are the essential probes that go unnoticed if --oracle turns the expensive oracles off.
+var countedByOracles = []string{
+	"an election is held to its time bound", "a transfer of leadership is held to its time bound", "a grant is held to its time bound",
+	"a member that needs a snapshot is held to its time bound", "a query's answer is compared with the model",
+	"a copy of a disk is recovered when a file is removed or renamed", "a call is refused for lack of room",
+	"a wait without a sequence number is resumed at another leader, and granted",
+	"a member without a leader is given a part of another member's snapshot", "a call is refused at a quota",
+}
+
 // staleTokenRefused is the essential probe of worlds in which leases mean nothing.
 const staleTokenRefused = "the resource refuses an old token"
 
@@ -106,7 +115,7 @@ func (t *Tally) checkCoverage(c *Campaign) {
 		if n := t.ByShape; p.Name == sim.Shapes && p.Seeds >= minShapeSeeds && min(n.Exclusive, n.Seats, n.Shared, n.Sets) == 0 {
 			t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: in %d runs a shape was never granted: %s", p.Name, p.Seeds, t.DescribeShapes()), ExitUnknown)
 		}
-		for _, name := range p.missedProbes() {
+		for _, name := range p.missedProbes(c.Judge != "") {
 			t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: in %d runs it never happened that %s", p.Name, p.Seeds, name), ExitUnknown)
 		}
 	}
@@ -126,7 +135,7 @@ func injectionsNeeded(f schedule.Fault) uint64 {
 }
 
 // missedProbes are the essential probes that were not reached, though there were worlds enough.
-func (p *ProfileTally) missedProbes() (missed []string) {
+func (p *ProfileTally) missedProbes(someOraclesOff bool) (missed []string) {
 	if p.Seeds < minSeeds || p.simulated < minSimulated {
 		return nil
 	}
@@ -156,7 +165,7 @@ func (p *ProfileTally) missedProbes() (missed []string) {
 		needed = essentialProbes
 	}
 	for _, name := range needed {
-		if p.probes[name] == 0 {
+		if p.probes[name] == 0 && !(someOraclesOff && slices.Contains(countedByOracles, name)) {
 			missed = append(missed, name)
 		}
 	}
