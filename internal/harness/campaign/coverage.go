@@ -79,6 +79,9 @@ var upgradeProbes = []string{
 	"members run programs of different versions", "the version in force rises in a cluster that was mixed", "a program is too old for what is in force",
 }
 
+// expensiveOracles look at each step. They all run if --oracle names one of them, and always for bare Raft nodes.
+var expensiveOracles = []sim.Oracle{sim.TimeBound, sim.Reason, sim.Status, sim.Encoding, sim.Protocol, sim.Reply, sim.Bounded, sim.Leasing}
+
 // countedByOracles are the essential probes that go unnoticed if --oracle turns the expensive oracles off.
 var countedByOracles = []string{
 	"an election is held to its time bound", "a transfer of leadership is held to its time bound", "a grant is held to its time bound",
@@ -115,7 +118,7 @@ func (t *Tally) checkCoverage(c *Campaign) {
 		if n := t.ByShape; p.Name == sim.Shapes && p.Seeds >= minShapeSeeds && min(n.Exclusive, n.Seats, n.Shared, n.Sets) == 0 {
 			t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: in %d runs a shape was never granted: %s", p.Name, p.Seeds, t.DescribeShapes()), ExitUnknown)
 		}
-		for _, name := range p.missedProbes(c.Judge != "") {
+		for _, name := range p.missedProbes(sim.Oracle(c.Judge)) {
 			t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: in %d runs it never happened that %s", p.Name, p.Seeds, name), ExitUnknown)
 		}
 	}
@@ -135,7 +138,7 @@ func injectionsNeeded(f schedule.Fault) uint64 {
 }
 
 // missedProbes are the essential probes that were not reached, though there were worlds enough.
-func (p *ProfileTally) missedProbes(someOraclesOff bool) (missed []string) {
+func (p *ProfileTally) missedProbes(only sim.Oracle) (missed []string) {
 	if p.Seeds < minSeeds || p.simulated < minSimulated {
 		return nil
 	}
@@ -164,8 +167,9 @@ func (p *ProfileTally) missedProbes(someOraclesOff bool) (missed []string) {
 	case slices.Contains(thoroughProfiles, p.Name):
 		needed = essentialProbes
 	}
+	countsAll := only == "" || p.Name == sim.Raft || slices.Contains(expensiveOracles, only)
 	for _, name := range needed {
-		if p.probes[name] == 0 && !(someOraclesOff && slices.Contains(countedByOracles, name)) {
+		if p.probes[name] == 0 && (countsAll || !slices.Contains(countedByOracles, name)) {
 			missed = append(missed, name)
 		}
 	}

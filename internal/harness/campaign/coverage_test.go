@@ -9,23 +9,37 @@ import (
 	"lockd/sim"
 )
 
+// complaints returns the failures of a long campaign whose runs all have these probes.
+func complaints(t *testing.T, profile string, judge sim.Oracle, probes ...sim.Probe) (messages []string) {
+	plan := SeedPlan{Seeds: minSeeds, Profiles: profile}
+	plan.Judge = string(judge)
+	_, summary := results(fake(t, plan, func(sim.Config) sim.Report {
+		return sim.Report{Verdict: sim.Pass, Simulated: minSimulated, Probes: probes}
+	}))
+	for _, failure := range summary.Failed {
+		messages = append(messages, failure.Message)
+	}
+	return messages
+}
+
 // The oracles change no run, so a campaign must not be called vacuous because some of them are off.
 func TestChoosingOraclesMakesNoCampaignVacuous(t *testing.T) {
-	for _, profile := range []string{sim.Swarm, sim.Quiet, sim.Crowded, sim.Repair, sim.Revocations, sim.Access, sim.Shapes} {
-		complaints := func(judge sim.Oracle) (messages []string) {
-			report := sim.Report{Verdict: sim.Pass, Simulated: time.Minute}
+	for _, profile := range []string{sim.Swarm, sim.Quiet, sim.Crowded, sim.Repair, sim.Revocations, sim.Access, sim.Shapes, sim.Raft} {
+		missed := func(judge sim.Oracle) []string {
+			var probes []sim.Probe
 			for seed := range uint64(4) {
 				world := sim.Config{Seed: seed, Profile: profile, Judge: judge, Members: 3, Clients: 3, Duration: 10 * time.Second}
-				report.Probes = append(report.Probes, sim.Run(world).Probes...)
+				probes = append(probes, sim.Run(world).Probes...)
 			}
-			plan := SeedPlan{Seeds: minSeeds, Profiles: profile}
-			plan.Judge = string(judge)
-			_, summary := results(fake(t, plan, func(sim.Config) sim.Report { return report }))
-			for _, failure := range summary.Failed {
-				messages = append(messages, failure.Message)
-			}
-			return messages
+			return complaints(t, profile, judge, probes...)
 		}
-		assert.Subset(t, complaints(""), complaints(sim.Guarantees), profile)
+		assert.Subset(t, missed(""), missed(sim.Guarantees), profile)
 	}
+}
+
+func TestWhatTheChosenOraclesCountIsStillDemanded(t *testing.T) {
+	assert.Len(t, complaints(t, sim.Quiet, ""), len(timedProbes))
+	assert.Len(t, complaints(t, sim.Quiet, sim.TimeBound), len(timedProbes))
+	assert.Len(t, complaints(t, sim.Swarm, sim.Guarantees), len(essentialProbes))
+	assert.Equal(t, complaints(t, sim.Raft, ""), complaints(t, sim.Raft, sim.Guarantees))
 }
