@@ -10,7 +10,7 @@ import threading
 import pytest
 
 import lockd
-from lockd import _http, _names, _network
+from lockd import _http, _names, _network, _reactor
 from lockd._settings import Address
 from test_support import HANG, MockHandler, MockMember, run_program
 
@@ -69,8 +69,12 @@ def resolver(monkeypatch):
     fake, now = Resolver(), _names.now
     monkeypatch.setattr("_socket.getaddrinfo", fake)
     monkeypatch.setattr("lockd._names.now", lambda: now() + fake.skipped)
+    reactor = _reactor.current_reactor()
+    earlier = set(reactor._busy)
     yield fake
     fake.awake.set()
+    # A closed client retries a release for one TTL, and would find the next test's servers under the same names.
+    until(lambda: set(reactor._busy) <= earlier)
 
 
 @pytest.fixture
