@@ -54,24 +54,32 @@ func TestTheClientsOfLockdRaiseNoAlarmInTenMinutesOnBusyCores(t *testing.T) {
 	system, err := service.Lockd(t.Context(), t.TempDir())
 	require.NoError(t, err)
 	saturateCores(t)
+	runs := map[string]func(t *testing.T, seedFlag string){}
 	for language, driver := range map[string]string{
 		"go":         filepath.Join(*binaries, "lockd") + " %[1]s",
 		"python":     "LOCKD_URLS=http://%[2]s python3 ../../clients/python/driver.py",
 		"typescript": "LOCKD_URLS=http://%[2]s node ../../clients/typescript/driver.mjs",
 	} {
-		t.Run(language, func(t *testing.T) {
-			cluster, err := system.Start(t.Context(), t.TempDir(), service.Timing{})
-			require.NoError(t, err)
-			t.Cleanup(cluster.Stop)
+		cluster, err := system.Start(t.Context(), t.TempDir(), service.Timing{})
+		require.NoError(t, err)
+		t.Cleanup(cluster.Stop)
+		runs[language] = func(t *testing.T, seedFlag string) {
 			t.Parallel()
 			command := fmt.Sprintf(driver, strings.Join(cluster.Endpoints(), " "), strings.Join(cluster.HTTPEndpoints(), ",http://"))
 			crash := fault(t, func() { assert.NoError(t, servers.Crash(t.Context(), cluster)) })
-			flags := append(proxying(slices.Concat(cluster.Endpoints(), cluster.HTTPEndpoints())...), crash, "--duration=200s")
-			for i := range 3 {
-				answers, output := try(t, command, append(flags, seed(i))...)
-				t.Log(output)
-				require.Equal(t, "unguarded", with(answers, "no"))
-				require.Empty(t, with(answers, "not tested"))
+			flags := append(proxying(slices.Concat(cluster.Endpoints(), cluster.HTTPEndpoints())...), crash, "--duration=200s", seedFlag)
+			answers, output := try(t, command, flags...)
+			t.Log(output)
+			require.Equal(t, "unguarded", with(answers, "no"))
+			require.Empty(t, with(answers, "not tested"))
+		}
+	}
+	// The languages begin each seed together. One that ran ahead would restart its servers while the others still start
+	// dozens of drivers. Such a restart outlasts the lease, which leaves outage untested.
+	for i := range 3 {
+		t.Run(seed(i), func(t *testing.T) {
+			for language, run := range runs {
+				t.Run(language, func(t *testing.T) { run(t, seed(i)) })
 			}
 		})
 	}
