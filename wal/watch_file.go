@@ -19,7 +19,7 @@ type expectedFile struct {
 
 	// The fields below are guarded by watchedDirectory.checkMutex.
 	fault   fault // as last found
-	checked int64 // the offset of a segment's last sector, when it was last found intact
+	checked int64 // the offset of the sector that the last check found faulty, or else of the last one with a record
 }
 
 func newExpectedFile(name string, info fs.FileInfo, end int64) *expectedFile {

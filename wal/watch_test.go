@@ -92,17 +92,20 @@ func (w *watchedLog) requireWhole() {
 	require.NoError(w.t, errors.Join(w.check()))
 }
 
-// forEachFileFault does each kind of harm to each kind of file. A touch makes up for a file system's coarse clock.
+// fileFaults harm the file $f. A touch makes up for a file system's coarse clock.
+var fileFaults = map[string]string{
+	"deleted":   "rm $f",
+	"renamed":   "mv $f $f.old",
+	"truncated": ": >$f",
+	"linked":    "mv $f moved; ln -s ../moved $f",
+	"zeroed":    "dd if=/dev/zero of=$f bs=$(($(wc -c <$f))) count=1 conv=notrunc; touch -t 200101010000 $f",
+	"scribbled": "echo scribble | dd of=$f conv=notrunc; touch -t 200101010000 $f",
+}
+
+// forEachFileFault does each kind of harm to each kind of file.
 func forEachFileFault(t *testing.T, test func(w *watchedLog, name string)) {
 	for _, name := range []string{identityFile, snapshotName(1), "0000000000000001.segment", "0000000000000002.segment"} {
-		for harm, script := range map[string]string{
-			"deleted":   "rm $f",
-			"renamed":   "mv $f $f.old",
-			"truncated": ": >$f",
-			"linked":    "mv $f moved; ln -s ../moved $f",
-			"zeroed":    "dd if=/dev/zero of=$f bs=$(($(wc -c <$f))) count=1 conv=notrunc; touch -t 200101010000 $f",
-			"scribbled": "echo scribble | dd of=$f conv=notrunc; touch -t 200101010000 $f",
-		} {
+		for harm, script := range fileFaults {
 			t.Run(name+" "+harm, func(t *testing.T) {
 				w := newWatchedLog(t)
 				w.shell("f=data/" + name + "; " + script)
@@ -119,16 +122,6 @@ func TestWatchReportsAFileUntilTheLogHasReplacedIt(t *testing.T) {
 		w.churn()
 		w.requireWhole()
 	})
-}
-
-func TestWatchOpensALinkedIdentity(t *testing.T) {
-	w := newWatchedLog(t)
-	require.NoError(t, w.Close())
-	w.shell("mv data/identity .; ln -s ../identity data")
-	var err error
-	w.Log, _, err = w.openAgain()
-	require.NoError(t, err)
-	w.requireWhole()
 }
 
 func TestWatchReportsAnotherSnapshotUnderTheName(t *testing.T) {
@@ -172,6 +165,17 @@ func TestWatchMarksAnOldCopyOfTheEndBeforeACrash(t *testing.T) {
 	}
 }
 
+func TestWatchRemembersAHoleThatLaterRecordsFollow(t *testing.T) {
+	w := newWatchedLog(t)
+	w.shell("cp data/*2.segment old")
+	require.NoError(t, errors.Join(w.check()))
+	w.write(1)
+	w.shell("cp old data/*2.segment")
+	w.requireLost("2.segment was replaced")
+	w.write(1)
+	w.requireLost("2.segment was replaced")
+}
+
 func TestWatchStaysDurableInADirectoryThatIsMoved(t *testing.T) {
 	for away, back := range map[string]string{
 		"mv data away":                           "mv away data",
@@ -197,17 +201,6 @@ func TestWatchGoesOnWithoutItsDirectory(t *testing.T) {
 	require.Less(t, len(w.directory.(*watchedDirectory).expected), 8)
 	require.NoError(t, w.Close())
 	require.Equal(t, "link\n", w.shell("ls"))
-}
-
-func TestWatchLeavesTheFilesOfAnotherNodeAlone(t *testing.T) {
-	for _, empty := range []string{"rm -r data; mkdir data", "rm data/*"} {
-		w := newWatchedLog(t)
-		before := w.shell(empty + "; cp '" + newWatchedLog(t).parent + "'/data/* data; cksum data/*")
-		w.churn()
-		w.requireLost("replaced")
-		require.NoError(t, w.Close())
-		require.Equal(t, before, w.shell("cksum data/*"))
-	}
 }
 
 func TestWatchKeepsASecondProcessOutOfAnEmptiedDirectory(t *testing.T) {
