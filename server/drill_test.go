@@ -18,7 +18,7 @@ import (
 )
 
 // The drills give a small cluster drawn calls, and reach what a simulated cluster is too small and too short-lived for:
-// crowds of watchers, histories that overflow, access rules that keep changing, and the largest sets.
+// crowds of watchers and listings, histories that overflow, access rules that keep changing, and the largest sets.
 
 func TestDrillWatches(t *testing.T) {
 	testtune.Seeds(t, 20, func(run *testtune.Run) { drillWatches(run, &reached{}) })
@@ -40,12 +40,17 @@ func TestDrillRequirement(t *testing.T) { testtune.Seeds(t, 15, drillRequirement
 
 func TestDrillShapes(t *testing.T) { testtune.Seeds(t, 20, drillShapes) }
 
+func TestDrillListings(t *testing.T) {
+	testtune.Seeds(t, 10, func(run *testtune.Run) { drillListings(run, &reached{}) })
+}
+
 // reached counts the rare situations that drills have come to.
 type reached struct {
 	paced, late, overloaded, behind, farBack, relocated, large int // watches
 	overflowed, forgotten, spared                              int // histories
 	denied, hidden, repeatedWithoutRight                       int // rights
 	refusedByMachine, overridden                               int // owners
+	pacedListings, refusedListings                             int // listings
 }
 
 func TestDrillsReachEveryRareSituation(t *testing.T) {
@@ -56,6 +61,7 @@ func TestDrillsReachEveryRareSituation(t *testing.T) {
 		drillHistories(run, &all)
 		drillRights(run, &all)
 		drillOwners(run, &all)
+		drillListings(run, &all)
 	})
 	for field, count := range reflect.ValueOf(all).Fields() {
 		require.NotZero(t, count.Int(), field.Name)

@@ -28,7 +28,7 @@ func TestDrillReachesEveryEvent(t *testing.T) {
 	testtune.FixedSeeds(t, 50, func(run *testtune.Run) { runDrill(run, reached) })
 	for _, what := range []string{
 		"Changed", "NotOpened", "Ended", "Granted", "Refused", "Released", "Canceled", "Rejected", "Lost", "Unknown",
-		"a revocation", "a recovery",
+		"a revocation", "a recovery", "a lack of capacity",
 	} {
 		require.True(t, reached[what], what)
 	}
@@ -47,6 +47,9 @@ type drill struct {
 	revoked  []session.Return // what the application may give back
 	shapes   []lockfsm.Shape  // from which each Acquire draws its own
 	trouble  int              // chance that a request is refused or lost
+
+	acquires map[session.Correlation]session.Handle // all that were sent
+	refusals map[session.Refusal]bool               // all that have arrived
 }
 
 // mixes are the shapes that one drill uses. With a single shape, the session often holds a name several times.
@@ -65,6 +68,7 @@ func runDrill(run *testtune.Run, reached map[string]bool) {
 		Random: draw.New(run.Seed, "pauses"),
 	}
 	d := &drill{Draws: draws, servers: newServers(run.T), promises: newPromises(run, config), reached: reached}
+	d.acquires, d.refusals = map[session.Correlation]session.Handle{}, map[session.Refusal]bool{}
 	d.trouble = draw.Pick(draws, 20_000, 200_000, 500_000)
 	d.shapes, d.erratic = draw.Pick(draws, mixes...), d.Below(2) == 0
 	d.drain(session.Timeout{})
@@ -88,6 +92,9 @@ func (d *drill) drain(input session.Input) {
 	for _, send := range d.output.Sends {
 		d.run.Note("  and sends %T%+v", send.Command, send)
 		d.requests = append(d.requests, send)
+		if acquire, is := send.Command.(lockfsm.Acquire); is {
+			d.acquires[send.Correlation] = d.numberIn(acquire.Value)
+		}
 	}
 	for _, event := range d.output.Events {
 		d.run.Note("  and tells %T%+[1]v", event)
@@ -99,6 +106,25 @@ func (d *drill) drain(input session.Input) {
 		}
 	}
 	d.check(input, &d.output)
+	if refusal, is := input.(session.Refusal); is {
+		d.checkRefusal(refusal)
+	}
+}
+
+// checkRefusal checks what a client asks after a refusal, to decide whether to cancel a request and which error to give.
+func (d *drill) checkRefusal(refusal session.Refusal) {
+	d.refusals[refusal] = true
+	h := d.handles[d.acquires[refusal.Correlation]]
+	number, waits := d.session.Awaits(refusal.Correlation)
+	if !waits {
+		return
+	}
+	d.demand(h != nil && h.Handle == number && h.stage == requested, "handle %d does not await this request", number)
+	if why, refused := d.session.Refused(d.now, number); refused {
+		d.reached["a lack of capacity"] = true
+		d.demand(d.refusals[why] && d.acquires[why.Correlation] == number, "handle %d never got the refusal %+v", number, why)
+		d.demand(why.Reason == session.Overloaded || why.Reason == session.DiskFull, "%+v is no lack of capacity", why)
+	}
 }
 
 // wait lets time pass. The Timeout may come late, and even after other inputs.
@@ -150,10 +176,12 @@ func (d *drill) acquire(name string) {
 	})
 }
 
-func (d *drill) handleWith(value []byte) *handle {
+func (d *drill) handleWith(value []byte) *handle { return d.handles[d.numberIn(value)] }
+
+func (d *drill) numberIn(value []byte) session.Handle {
 	number, err := strconv.Atoi(string(value))
 	require.NoError(d.t, err)
-	return d.handles[session.Handle(number)]
+	return session.Handle(number)
 }
 
 // overtake asks for one name several times, revokes some of its grants, and lets a renewal be answered before them.
