@@ -4,6 +4,7 @@ package wal
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -39,13 +40,20 @@ func TestDrillDirectory(t *testing.T) {
 type directoryDrill struct {
 	draw.Draws
 	*watchedLog
-	run    *testtune.Run
-	harmed bool // since the log last replaced all its files
+	run     *testtune.Run
+	harmed  bool // since the log last replaced all its files
+	touches int
 }
 
 func (d *directoryDrill) operate(script string) {
 	d.run.Note("$ %s", script)
 	d.shell(script)
+}
+
+// touch returns a command that gives files a modification time which none has had, however coarse the clock is.
+func (d *directoryDrill) touch(files string) string {
+	d.touches++
+	return fmt.Sprintf("touch -c -t %d01010000 %s", 2001+d.touches, files)
 }
 
 // files returns the names of the log's files in a directory.
@@ -74,7 +82,7 @@ func (d *directoryDrill) snapshot() {
 // backUp also does what else must raise no alarm.
 func (d *directoryDrill) backUp() {
 	if !d.harmed {
-		d.operate("rm -rf backup; cp -R data backup; touch -t 200201010000 data/*; chmod g+r data/*")
+		d.operate("rm -rf backup; cp -R data backup; chmod g+r data/*; " + d.touch("data/*"))
 	}
 }
 
@@ -83,7 +91,7 @@ func (d *directoryDrill) harm() {
 	d.harmed = true
 	name := draw.Pick(d.Draws, append(d.files("data"), d.tail.name(), d.tail.name())...)
 	script := draw.Pick(d.Draws, slices.Sorted(maps.Values(fileFaults))...)
-	d.operate("f=data/" + name + "; if [ -s $f ] && [ ! -L $f ]; then " + script + "; fi")
+	d.operate("f=data/" + name + "; if [ -s $f ] && [ ! -L $f ]; then " + script + "; " + d.touch("$f") + "; fi")
 }
 
 // restore puts the backup in the place of one file or of all, into the same inode or a new one.
@@ -91,11 +99,14 @@ func (d *directoryDrill) restore() {
 	d.harmed = true
 	names := draw.Pick(d.Draws, "$(ls backup)", draw.Pick(d.Draws, d.files("backup")...))
 	put := draw.Pick(d.Draws, "cp backup/$f data", "cp backup/$f copy; mv copy data/$f")
-	d.operate("for f in " + names + "; do if [ -f data/$f ]; then " + put + "; touch -t 200301010000 data/$f; fi; done")
+	d.operate("for f in " + names + "; do if [ -f data/$f ]; then " + put + "; " + d.touch("data/$f") + "; fi; done")
 }
 
 // obstruct briefly adds something that Open would stumble over.
 func (d *directoryDrill) obstruct() {
+	if d.harmed {
+		return
+	}
 	obstacle := draw.Pick(d.Draws,
 		[2]string{"touch", successorFile}, [2]string{"touch", snapshotName(1 << 30)},
 		[2]string{"mkdir", identityFile + newSuffix})

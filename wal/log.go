@@ -252,7 +252,7 @@ func (l *Log) flush() error {
 	l.tail.end += int64(len(l.pending))
 	l.pending = l.pending[:0]
 	l.synced, l.replacedAt = l.sequence, 0
-	noteCommitted(l.tail.file, l.tail.end)
+	noteCommitted(l.tail)
 	return nil
 }
 

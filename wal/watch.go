@@ -102,25 +102,24 @@ func (w *watchedDirectory) release() { _, _ = w.handle.Close(), w.root.Close() }
 // adopt becomes the directory of a log that was just opened.
 func (w *watchedDirectory) adopt(l *Log) error {
 	w.log, l.directory, l.snapshots.directory = l, w, w
-	ends := map[string]int64{identityFile: 0}
+	files := map[string]*segment{identityFile: nil}
 	for _, index := range l.snapshots.indexes {
-		ends[snapshotName(index)] = 0
+		files[snapshotName(index)] = nil
 	}
 	for _, s := range append([]*segment{l.tail}, l.sealed...) {
-		switch {
-		case s == nil:
-		case s.number < l.firstSegment: // it may be damaged, and no Open reads it
-			ends[s.name()] = 0
-		default:
-			ends[s.name()] = s.end
+		if s != nil {
+			files[s.name()] = s
 		}
 	}
-	for name, end := range ends {
+	for name, s := range files {
 		info, err := w.root.Stat(name)
 		if err != nil {
 			return err
 		}
-		w.expected[name] = newExpectedFile(name, info, end)
+		w.expected[name] = newExpectedFile(name, info)
+		if s != nil && s.number >= l.firstSegment { // an older one may be damaged, and no Open reads it
+			w.expected[name].noteRecords(s)
+		}
 	}
 	if l.tail != nil {
 		l.tail.file = watchFile(l.tail.file.(*osFile), w.expected[l.tail.name()])
@@ -174,7 +173,7 @@ func (w *watchedDirectory) Create(name string) (File, error) {
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	watched := watchFile(file, newExpectedFile(name, info, 0))
+	watched := watchFile(file, newExpectedFile(name, info))
 	w.expect(name, watched.expected)
 	return watched, nil
 }

@@ -87,7 +87,7 @@ func (w *watchedDirectory) inspectAll() error {
 	current := w.needed() // the log may have removed or replaced files meanwhile
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if f := files[name]; f.fault != noFault && f == current[name] && !w.staysEmpty(f) {
-			incomplete = incomplete || f.writing.Load() && f.fault != wasOverwritten
+			incomplete = incomplete || f.fault != wasOverwritten && endsLog(f, files)
 			if w.lost == nil || name == identityFile {
 				w.lost = fmt.Errorf("the data file %s was %s", name, f.fault)
 			}
@@ -97,6 +97,20 @@ func (w *watchedDirectory) inspectAll() error {
 		return nil
 	}
 	return w.setIncomplete(w.lost != nil)
+}
+
+// endsLog reports whether no later entry would show Open that a file is missing. Records with only a term and a vote
+// don't: Open would take the segments before them for released.
+func endsLog(f *expectedFile, files map[string]*expectedFile) bool {
+	if f.writing.Load() {
+		return true
+	}
+	for _, later := range files {
+		if later.segment > f.segment && later.last.Load() > f.last.Load() {
+			return false
+		}
+	}
+	return f.last.Load() > 0
 }
 
 // staysEmpty reports whether a file is a segment without records, which can't get any. The log is whole without it.

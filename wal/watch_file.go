@@ -9,26 +9,31 @@ import (
 // expectedFile is what a name in a watched directory should lead to. The writer sets the atomic fields after each
 // operation, so that they never say more than the file holds.
 type expectedFile struct {
-	inode    fs.FileInfo  // nil: the file was discarded
-	segment  uint32       // its number; zero: it is no segment
-	size     atomic.Int64 // reserved
-	end      atomic.Int64 // of a segment's records, which never change
-	modified atomic.Int64 // the modification time when the log closed or found it, in nanoseconds
-	writing  atomic.Bool  // the log has it open
-	direct   atomic.Bool  // it is written past the page cache
+	inode    fs.FileInfo   // nil: the file was discarded
+	segment  uint32        // its number; zero: it is no segment
+	size     atomic.Int64  // reserved
+	end      atomic.Int64  // of a segment's records, which never change
+	last     atomic.Uint64 // the highest index in these records
+	modified atomic.Int64  // the modification time when the log closed or found it, in nanoseconds
+	writing  atomic.Bool   // the log has it open
+	direct   atomic.Bool   // it is written past the page cache
 
 	// The fields below are guarded by watchedDirectory.checkMutex.
 	fault   fault // as last found
-	checked int64 // the offset of the sector that the last check found faulty, or else of the last one with a record
+	checked int64 // the offset of a segment's last sector when it was found intact, or of a later, faulty one
 }
 
-func newExpectedFile(name string, info fs.FileInfo, end int64) *expectedFile {
+func newExpectedFile(name string, info fs.FileInfo) *expectedFile {
 	f := &expectedFile{inode: info}
 	f.segment, _ = segmentNumber(name)
 	f.size.Store(info.Size())
-	f.end.Store(end)
 	f.modified.Store(info.ModTime().UnixNano())
 	return f
+}
+
+func (f *expectedFile) noteRecords(s *segment) {
+	f.end.Store(s.end)
+	f.last.Store(uint64(s.last))
 }
 
 // watchedFile keeps an expectedFile up to date. It adds no system call and no lock to a write.
@@ -59,11 +64,11 @@ func (f *watchedFile) Close() error {
 	return f.osFile.Close()
 }
 
-// noteCommitted tells a watched file that its records are durable up to an offset.
-func noteCommitted(file File, end int64) {
-	if f, is := file.(*watchedFile); is {
+// noteCommitted tells a segment's file, if it is watched, that all its records are durable.
+func noteCommitted(s *segment) {
+	if f, is := s.file.(*watchedFile); is {
 		f.expected.direct.Store(!f.noDirect)
-		f.expected.end.Store(end)
+		f.expected.noteRecords(s)
 	}
 }
 

@@ -20,7 +20,7 @@ const (
 
 // inspect returns the fault of a file, or an error if it can't tell. It reads only the edges of a file, which shows
 // whether all of it was overwritten. Damage in between, or to a file that nobody has touched, is left to the scrub.
-// Nothing reads the space after the last record: garbage there loses no entry, and causes a doubt at the next Open.
+// Garbage after the last record goes unreported: it loses no entry, though it may cause a doubt at the next Open.
 func (w *watchedDirectory) inspect(name string, f *expectedFile) (fault, error) {
 	size := f.size.Load()
 	info, err := w.root.Lstat(name)
@@ -48,8 +48,8 @@ func (w *watchedDirectory) inspect(name string, f *expectedFile) (fault, error) 
 }
 
 // inspectSegment reads the last sector with a record, the one that was last at the previous check, and the first. An
-// old copy that is written over a busy segment leaves a hole before the newest records. A faulty sector is read again
-// at each check, or the next record would hide it.
+// old copy that is written over a busy segment leaves a hole before the newest records. The newest faulty sector is
+// read again at the next check, or the next record would hide it.
 func (w *watchedDirectory) inspectSegment(name string, f *expectedFile) (fault, error) {
 	end, sector := f.end.Load(), growAligned(nil, 1)[:sectorSize]
 	if end == 0 {
@@ -61,10 +61,10 @@ func (w *watchedDirectory) inspectSegment(name string, f *expectedFile) (fault, 
 		}
 		switch h, _, state := readSector(sector, f.segment, uint32(offset/sectorSize)); {
 		case state == sectorCorrupt:
-			f.checked = offset
+			f.checked = max(f.checked, offset)
 			return wasOverwritten, nil
 		case h.kind != kindRecord:
-			f.checked = offset
+			f.checked = max(f.checked, offset)
 			return wasReplaced, nil
 		}
 	}

@@ -176,6 +176,40 @@ func TestWatchRemembersAHoleThatLaterRecordsFollow(t *testing.T) {
 	w.requireLost("2.segment was replaced")
 }
 
+func TestWatchFindsAHoleAfterAnEarlierSectorWasRepaired(t *testing.T) {
+	w := newWatchedLog(t)
+	w.shell("cp data/*2.segment old")
+	w.write(1)
+	require.NoError(t, errors.Join(w.check()))
+	w.shell("f=$(echo data/*2.segment); " + fileFaults["scribbled"])
+	w.requireLost("2.segment was overwritten")
+	w.shell("cp old data/*2.segment")
+	w.write(1)
+	w.requireLost("2.segment was replaced")
+}
+
+func TestWatchMarksTheLossOfSealedSegmentsOnlyIfNoEntryFollows(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		for laterEntries := range 2 {
+			w := newWatchedLog(t)
+			for w.tail.number == 2 {
+				require.NoError(t, errors.Join(w.Append(raft.Record{Sequence: 1, Term: 1}), w.Sync()))
+			}
+			w.write(laterEntries)
+			if restarts {
+				w.requireWhole()
+			}
+			w.shell("rm data/*[12].segment")
+			require.NoError(t, w.Close())
+			if _, recovered, err := w.openAgain(); laterEntries == 0 {
+				require.ErrorContains(t, err, incompleteFile)
+			} else {
+				require.NotNil(t, recovered.Stored.Damage, err)
+			}
+		}
+	}
+}
+
 func TestWatchStaysDurableInADirectoryThatIsMoved(t *testing.T) {
 	for away, back := range map[string]string{
 		"mv data away":                           "mv away data",
@@ -201,6 +235,17 @@ func TestWatchGoesOnWithoutItsDirectory(t *testing.T) {
 	require.Less(t, len(w.directory.(*watchedDirectory).expected), 8)
 	require.NoError(t, w.Close())
 	require.Equal(t, "link\n", w.shell("ls"))
+}
+
+func TestWatchLeavesTheFilesOfAnotherNodeAlone(t *testing.T) {
+	for _, empty := range []string{"rm -r data; mkdir data", "rm data/*"} {
+		w := newWatchedLog(t)
+		before := w.shell(empty + "; cp '" + newWatchedLog(t).parent + "'/data/* data; cksum data/*")
+		w.churn()
+		w.requireLost("replaced")
+		require.NoError(t, w.Close())
+		require.Equal(t, before, w.shell("cksum data/*"))
+	}
 }
 
 func TestWatchKeepsASecondProcessOutOfAnEmptiedDirectory(t *testing.T) {
