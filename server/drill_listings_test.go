@@ -23,6 +23,7 @@ type listingsDrill struct {
 	reached           *reached
 	count             int
 	began             time.Duration // the current crowd
+	size              int           // of that crowd
 	items, valueBytes int           // of its answers so far
 }
 
@@ -34,6 +35,7 @@ func drillListings(run *testtune.Run, reached *reached) {
 	d.fill(draw.Pick(draws, 40, 250), draw.Pick(draws, 0, lockfsm.MaxValue))
 	for range 2 {
 		d.crowd(draw.Pick(draws, 200, 2000))
+		d.pass(time.Second) // or the next crowd could take all places for listings before any is answered
 	}
 }
 
@@ -58,25 +60,28 @@ func (d *listingsDrill) anyListing(limit int) server.Request {
 
 func (d *listingsDrill) crowd(size int) {
 	d.run.Note("%d clients ask for whole listings", size)
-	d.began, d.items, d.valueBytes = d.Now(), 0, 0
+	d.began, d.size, d.items, d.valueBytes = d.Now(), size, 0, 0
 	calls := make([]server.CallID, size)
 	for i := range calls {
 		calls[i] = d.send(d.leader, d.anyListing(0), d.checkPage)
 	}
-	for d.settle(); len(d.waiting) > 0; d.pass(200 * time.Millisecond) {
+	_, served := d.ask(lockfsm.Release{Name: "free", Token: 1}).(lockfsm.Result)
+	d.demand(served, "the listings leave no room for a release")
+	for ; len(d.waiting) > 0; d.pass(200 * time.Millisecond) {
 		d.reached.pacedListings++
 		d.demand(d.Now()-d.began <= 3*d.timeAtRate()/2+time.Second, "%d listings still wait", len(d.waiting))
 		d.hangUp(d.leader, draw.Pick(d.Draws, calls...))
 		items, _ := contentOf(d.ask(draw.Pick[server.Request](d.Draws, d.anyListing(1), server.List{Prefix: "queue"})))
 		d.demand(items == 1, "a page of one item waits for the large ones")
-		_, served := d.ask(lockfsm.Release{Name: "free", Token: 1}).(lockfsm.Result)
-		d.demand(served, "the listings leave no room for a release")
+		_, shown := d.ask(server.Show{Name: "a/1"}).(server.Shown)
+		d.demand(shown, "a lock without a queue waits for the large pages")
 	}
 }
 
 func (d *listingsDrill) checkPage(answer server.Answer) {
 	if refusal, _ := answer.(server.Refusal); refusal.Reason == server.Overloaded {
 		d.reached.refusedListings++
+		d.demand(d.config.MaxCalls < 10*d.size, "a crowd of %d is refused", d.size)
 		return
 	}
 	items, bytes := contentOf(answer)

@@ -28,7 +28,7 @@ func TestDrillReachesEveryEvent(t *testing.T) {
 	testtune.FixedSeeds(t, 50, func(run *testtune.Run) { runDrill(run, reached) })
 	for _, what := range []string{
 		"Changed", "NotOpened", "Ended", "Granted", "Refused", "Released", "Canceled", "Rejected", "Lost", "Unknown",
-		"a revocation", "a recovery", "a lack of capacity",
+		"a revocation", "a recovery", fmt.Sprint(session.Overloaded), fmt.Sprint(session.DiskFull),
 	} {
 		require.True(t, reached[what], what)
 	}
@@ -111,7 +111,7 @@ func (d *drill) drain(input session.Input) {
 	}
 }
 
-// checkRefusal checks what a client asks after a refusal, to decide whether to cancel a request and which error to give.
+// checkRefusal checks what a client asks after a refusal, to cancel a request or to explain its failure.
 func (d *drill) checkRefusal(refusal session.Refusal) {
 	d.refusals[refusal] = true
 	h := d.handles[d.acquires[refusal.Correlation]]
@@ -121,7 +121,7 @@ func (d *drill) checkRefusal(refusal session.Refusal) {
 	}
 	d.demand(h != nil && h.Handle == number && h.stage == requested, "handle %d does not await this request", number)
 	if why, refused := d.session.Refused(d.now, number); refused {
-		d.reached["a lack of capacity"] = true
+		d.reached[fmt.Sprint(why.Reason)] = true
 		d.demand(d.refusals[why] && d.acquires[why.Correlation] == number, "handle %d never got the refusal %+v", number, why)
 		d.demand(why.Reason == session.Overloaded || why.Reason == session.DiskFull, "%+v is no lack of capacity", why)
 	}
