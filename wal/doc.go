@@ -180,10 +180,10 @@
 // to another directory that takes the path. If its own is deleted, or holds another identity, new files are discarded.
 // Sync promises nothing for a segment that is deleted or discarded.
 //
-// Open notices a lost file by the entries after it. None follow the segment in use, or the last one with entries, so
-// without these, or with an old copy of them, the rest would pass for the whole log. The check and Close therefore
-// create log.incomplete, which stays until all files that the log needs are intact again. A crash before the next check
-// leaves no such file, nor does a loss while the log is closed. OpenSalvage lists it as damage.
+// Open notices a lost file by the entries after it. So what is left may pass for the whole log after the loss of the
+// segment in use, of the last one with entries, or of one with a claim. The check and Close then create log.incomplete,
+// which stays until all files that the log needs are intact again. OpenSalvage lists it as damage. A crash before the
+// next check leaves no such file, nor does a loss while the log is closed.
 //
 // # What Open does
 //

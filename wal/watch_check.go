@@ -87,7 +87,7 @@ func (w *watchedDirectory) inspectAll() error {
 	current := w.needed() // the log may have removed or replaced files meanwhile
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if f := files[name]; f.fault != noFault && f == current[name] && !w.staysEmpty(f) {
-			incomplete = incomplete || f.fault != wasOverwritten && endsLog(f, files)
+			incomplete = incomplete || f.fault != wasOverwritten && w.endsLog(f, files)
 			if w.lost == nil || name == identityFile {
 				w.lost = fmt.Errorf("the data file %s was %s", name, f.fault)
 			}
@@ -99,10 +99,11 @@ func (w *watchedDirectory) inspectAll() error {
 	return w.setIncomplete(w.lost != nil)
 }
 
-// endsLog reports whether no later entry would show Open that a file is missing. Records with only a term and a vote
-// don't: Open would take the segments before them for released.
-func endsLog(f *expectedFile, files map[string]*expectedFile) bool {
-	if f.writing.Load() {
+// endsLog reports whether a file may be the only one that says where the log ends: it is being written, it has a claim,
+// or no higher index follows. Without it and the older segments, Open would take them all for released. This errs on
+// the safe side: Open might have noticed some of these losses by itself.
+func (w *watchedDirectory) endsLog(f *expectedFile, files map[string]*expectedFile) bool {
+	if f.writing.Load() || f.segment != 0 && f.segment == w.log.firstSegment {
 		return true
 	}
 	for _, later := range files {

@@ -210,6 +210,21 @@ func TestWatchMarksTheLossOfSealedSegmentsOnlyIfNoEntryFollows(t *testing.T) {
 	}
 }
 
+func TestWatchMarksTheLossOfAClaim(t *testing.T) {
+	w := newWatchedLog(t)
+	require.NoError(t, w.Close())
+	w.shell("f=$(echo data/*3.segment); " + fileFaults["scribbled"])
+	log, recovered, err := w.openAgain()
+	require.NoError(t, err)
+	require.True(t, recovered.Stored.Damage.Doubt)
+	w.Log = log
+	w.write(8)
+	w.shell("rm data/*[1-4].segment")
+	require.NoError(t, w.Close())
+	_, _, err = w.openAgain()
+	require.ErrorContains(t, err, incompleteFile)
+}
+
 func TestWatchStaysDurableInADirectoryThatIsMoved(t *testing.T) {
 	for away, back := range map[string]string{
 		"mv data away":                           "mv away data",
