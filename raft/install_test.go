@@ -158,3 +158,12 @@ func TestSnapshotsTravelFast(t *testing.T) {
 		})
 	}
 }
+
+func TestAnUnfinishedSnapshotIsDroppedWhenTheLogHasCommittedAsMuch(t *testing.T) {
+	stored := withLog(3, 1, 1)
+	s := newSolo(t, foundation(3))
+	s.hear(2, &Chunk{Term: 2, Index: 3, IndexTerm: 1, Membership: stored.Snapshot.Membership, Total: 2, Data: []byte{0}})
+	require.NotNil(t, s.incoming)
+	s.hear(3, &Append{Term: 3, PrevIndex: 1, PrevTerm: 1, Entries: stored.Entries, Commit: 3})
+	require.Nil(t, s.incoming)
+}

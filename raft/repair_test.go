@@ -304,3 +304,14 @@ func TestADamagedMemberAsksACandidateThatItDoesNotKnow(t *testing.T) {
 	s.hear(2, &Append{Term: 2, PrevIndex: 2, PrevTerm: 2})
 	require.Empty(t, only[*Fetch](s.hear(4, preVote), 4), "the leader sends what is missing")
 }
+
+func TestANewLeaderCutsWhatTheLastOneHasRepaired(t *testing.T) {
+	stored := withLog(3, 1, 1, 1, 1, 1, 3)
+	stored.loseEntries(3, 6)
+	s := newSolo(t, stored)
+	s.hear(2, &Append{Term: 4, PrevIndex: 2, PrevTerm: 1, Entries: withLog(3, 1, 1, 1).Entries[1:]})
+	s.saved()
+	s.hear(3, &Append{Term: 5, PrevIndex: 2, PrevTerm: 1, Entries: withLog(3, 1, 2).Entries[1:]})
+	require.Equal(t, Position{Index: 3, Term: 2}, s.log.end())
+	require.EqualValues(t, 3, s.damage.leaderMatch)
+}

@@ -121,6 +121,7 @@ func TestARetryIsNotDeniedWhileItsFirstCopyIsInTheLog(t *testing.T) {
 	first := c.sendAs(team, c.leader(), acquire(session, 1, "a"))
 	c.setRules(giving(access.Lock, "b"))
 	require.Equal(t, Overloaded, c.askAs(team, acquire(session, 1, "a")).(Refusal).Reason)
+	require.Equal(t, Forbidden, denialOf(c.askAs(team, Show{Name: "a"})), "a query has no earlier copy")
 
 	c.until(func() bool { return c.answers[first] != nil })
 	require.Equal(t, c.answers[first].(lockfsm.Result).Token, c.askAs(team, acquire(session, 1, "a")).(lockfsm.Result).Token)
@@ -145,11 +146,15 @@ func TestANewLeaderDeniesNoRetryBeforeItHasAppliedItsLog(t *testing.T) {
 func TestOnlyTheDeniedItemOfABatchIsRefused(t *testing.T) {
 	c := newCluster(t, 1)
 	c.setRules(giving(access.Lock, "team/"))
+	var denied []Denied
+	c.leader().observe = func(out *Output) { denied = append(denied, out.Denied...) }
 	items := c.askAs(team, HoldBatch{Items: []BatchItem{
 		{Action: HoldTicket, Hold: Hold{Name: "other/1"}}, {Action: HoldTicket, Hold: Hold{Name: "team/1"}},
 	}}).(BatchAnswered).Items
 	require.Equal(t, ItemAnswer{Holding: Holding{State: HoldInvalid}, Code: "DENIED", Message: `cert:team lacks the right to lock "other/1"`}, items[0])
 	require.Equal(t, HoldWaiting, items[1].State)
+	require.Len(t, denied, 1)
+	require.IsType(t, Hold{}, denied[0].Request, "the audit log must know the request's type")
 }
 
 // grantEach lets one session take the locks, before there are rules.

@@ -165,6 +165,7 @@ func TestAFullDiskDefersTheItems(t *testing.T) {
 	holder := c.holder("a")
 	c.leader().inbox = append(c.leader().inbox, raft.Room{Full: true})
 	c.requireDeferred("DISK_FULL", holder)
+	require.EqualValues(t, 1, c.leader().server.Statistics().Refused[DiskFull])
 }
 
 func TestABatchFailsAsAWholeWithItsLeader(t *testing.T) {

@@ -50,6 +50,15 @@ func TestRenewalsShareEntries(t *testing.T) {
 	}
 }
 
+func TestAWaitingRenewalDoesNotWaitForTheNextHeartbeat(t *testing.T) {
+	const delay = time.Microsecond
+	c := newCluster(t, 3, func(config *Config) { config.RenewalDelay = delay })
+	ann, leader := c.open(time.Hour), c.leader()
+	require.NotNil(t, c.ask(leader, renew(ann)))
+	require.Nil(t, c.ask(leader, renew(ann)))
+	require.Equal(t, c.now+delay, leader.server.Deadline())
+}
+
 func TestARenewalGoesAtOnce(t *testing.T) {
 	c := newBatchingCluster(t, 3)
 	ann, bob, short := c.open(15*time.Second), c.open(15*time.Second), c.open(5*time.Second)

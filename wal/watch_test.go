@@ -124,6 +124,13 @@ func TestWatchReportsAFileUntilTheLogHasReplacedIt(t *testing.T) {
 	})
 }
 
+func TestWatchRefusesAnIdentityThatLinksToNothing(t *testing.T) {
+	w := &watchedLog{t: t, parent: t.TempDir()}
+	w.shell("mkdir link; ln -s ../unmounted link/identity")
+	_, _, err := w.openAgain()
+	require.ErrorIs(t, err, os.ErrNotExist)
+}
+
 func TestWatchReportsAnotherSnapshotUnderTheName(t *testing.T) {
 	w := newWatchedLog(t)
 	require.NoError(t, w.SaveSnapshot(raft.Snapshot{Index: w.last, Term: 1, Membership: watchedMembership}))

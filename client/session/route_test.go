@@ -296,3 +296,30 @@ func TestSingleEndpointIsAskedAgain(t *testing.T) {
 	s.pass(10 * ms)
 	require.Equal(t, Endpoint(0), s.only().Endpoint)
 }
+
+func TestEachRequestIsRepeatedAtItsOwnTime(t *testing.T) {
+	s := opened(t, 1)
+	s.step(Acquire{Handle: 1, Name: "older"})
+	s.pass(400 * ms)
+	s.step(Acquire{Handle: 2, Name: "newer"})
+	s.pass(800 * ms)
+	require.Len(t, s.sent(), 3)
+	s.pass(second) // the older request waits twice as long for its second answer
+	require.Equal(t, "newer", s.only().Command.(lockfsm.Acquire).Name)
+}
+
+func TestRequestsThatAreDueTogetherKeepTheirOrder(t *testing.T) {
+	s := opened(t, 1)
+	s.step(Acquire{Handle: 1, Name: "a", Wait: lockfsm.Forever})
+	s.step(Acquire{Handle: 2, Name: "a", Wait: lockfsm.Forever})
+	sent := s.sent()
+	s.refuse(sent[1], Overloaded, 0)
+	s.pass(ms)
+	s.refuse(sent[0], Overloaded, 0)
+	s.stop(second)
+	s.step(Timeout{})
+	sent = s.sent()
+	require.Len(t, sent, 2)
+	s.acquires(sent[0], 1, 0)
+	s.acquires(sent[1], 2, 0)
+}
