@@ -34,7 +34,8 @@ func TestWorldsPass(t *testing.T) {
 			config.Profile = MembersChange
 		}
 		if seed%50 == 48 {
-			config.Profile = Rollbacks
+			// A leader notices a rollback in one of five such runs, and in only one of fifteen short ones.
+			config.Profile, config.Duration = Rollbacks, 20*time.Second
 		}
 		if seed%50 == 47 {
 			config.Profile = Orchestrated
