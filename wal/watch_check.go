@@ -99,9 +99,9 @@ func (w *watchedDirectory) inspectAll() error {
 	return w.setIncomplete(w.lost != nil)
 }
 
-// endsLog reports whether a file may be the only one that says where the log ends: it is being written, it has a claim,
-// or no higher index follows. Without it and the older segments, Open would take them all for released. This errs on
-// the safe side: Open might have noticed some of these losses by itself.
+// endsLog reports whether a file may be the only one that says where the log ends: it is being written, it may hold a
+// claim, or no higher index follows. Without it and the older segments, Open would take them all for released. This
+// errs on the safe side: the claim may have ended, and Open notices some of these losses by itself.
 func (w *watchedDirectory) endsLog(f *expectedFile, files map[string]*expectedFile) bool {
 	if f.writing.Load() || f.segment != 0 && f.segment == w.log.firstSegment {
 		return true
