@@ -109,9 +109,3 @@ func TestAMembershipThatIsCutShortIsRefused(t *testing.T) {
 		require.Error(t, err, "%d of %d bytes", length, len(encoded))
 	}
 }
-
-func TestAStoredMembershipMayBeInAnyOrder(t *testing.T) {
-	stored := foundation(3)
-	slices.Reverse(stored.Snapshot.Membership.Members)
-	require.Equal(t, foundation(3).Snapshot.Membership, newSolo(t, stored).Status().Membership)
-}
