@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"lockd/internal/product/preflight"
 	"lockd/internal/product/selfcheck"
 )
 
@@ -16,7 +15,7 @@ func (d *Daemon) watchDirectory() {
 		return
 	}
 	go d.checks.Watch(selfcheck.Storage, d.closing, func() error {
-		lost, unusable := preflight.CheckLog(d.log)
+		lost, unusable := d.log.Check()
 		if lost != nil {
 			d.checks.Set(selfcheck.Data, fmt.Errorf("%w. Don't restart yet: see LockdDataGone in the runbook", lost))
 			return nil

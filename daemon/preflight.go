@@ -33,8 +33,8 @@ func (c *Config) preflight(running *Daemon) error {
 			return fmt.Errorf("data directory %s: %w", c.Directory, err)
 		}
 	} else if c.Join || c.Above != 0 {
-		peeked, _ := preflight.PeekLog(c.Directory, c.Member) // unlike peekLog, it reads no segment into the page cache
-		recovered = peeked.(wal.Recovered)
+		// Unlike peekLog, this reads no segment into the page cache.
+		recovered, _ = wal.Peek(wal.OS(c.Directory), wal.Options{Member: c.Member})
 	}
 	if err := c.checkDirectory(recovered); err != nil {
 		return err
@@ -74,8 +74,7 @@ func (c *Config) peekLog() (wal.Recovered, error) {
 			}
 		}
 	}
-	recovered, err := preflight.PeekLog(c.Directory, c.Member)
-	return recovered.(wal.Recovered), err
+	return wal.Peek(wal.OS(c.Directory), wal.Options{Member: c.Member})
 }
 
 // nearestExisting returns path or its nearest parent that exists, which may be a dangling symbolic link.

@@ -12,7 +12,6 @@ import (
 
 	"lockd/internal/product/boottime"
 	"lockd/internal/product/formation"
-	"lockd/internal/product/preflight"
 	"lockd/internal/product/selfcheck"
 	"lockd/raft"
 	"lockd/server"
@@ -87,8 +86,7 @@ func (d *Daemon) openFiles() (_ *wal.Log, _ wal.Recovered, err error) {
 	if d.directory, err = os.Stat(d.config.Directory); err != nil {
 		return nil, wal.Recovered{}, err
 	}
-	open := preflight.OpenWatchedLog.(func(string, wal.Options) (*wal.Log, wal.Recovered, error))
-	return open(d.config.Directory, options)
+	return wal.OpenWatched(d.config.Directory, options)
 }
 
 func (d *Daemon) openLog() (wal.Recovered, error) {

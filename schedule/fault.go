@@ -87,6 +87,8 @@ const (
 	Dismissal
 	// An operation on a file fails that is no write or fsync: a read or a rename, say.
 	FileError
+	// Segments or snapshots of a stopped member are deleted, emptied or cut short.
+	LostFile
 
 	// Faults is the number of fault kinds. It grows by design when a release adds a kind, and so do the arrays
 	// that have this length.
@@ -106,7 +108,7 @@ var names = [Faults]string{
 	FailedSync: "failed-sync", FullDisk: "full-disk", BitRot: "bit-rot", Misdirected: "misdirected", Wipe: "wipe",
 	Members: "members", Upgrade: "upgrade", FullCOWDisk: "full-cow-disk", Rollback: "rollback",
 	GracefulStop: "graceful-stop", HungDisk: "hung-disk", Trap: "trap", Garble: "garble", Dismissal: "dismissal",
-	FileError: "file-error",
+	FileError: "file-error", LostFile: "lost-file",
 }
 
 func (f Fault) String() string { return names[f] }

@@ -19,6 +19,12 @@ func (n *nemesis) harmDisk(a *attack) bool {
 			return n.rotWhatIsNeeded(a)
 		}
 		return m.Rot(a.draws) && n.restartRotten(a)
+	case schedule.LostFile:
+		if !m.LoseFiles(a.draws) {
+			return false
+		}
+		n.muteLeader(a)
+		return true
 	case schedule.Misdirected:
 		return m.Misdirect(a.draws)
 	case schedule.Wipe:
@@ -69,17 +75,22 @@ func (n *nemesis) rotWhatIsNeeded(a *attack) bool {
 
 // restartWithoutLeader kills a member, which mostly hears no leader when it is back.
 func (n *nemesis) restartWithoutLeader(a *attack) {
+	n.world.TellFault("server %d is killed", a.member.id)
+	a.member.Kill(a.member.BriefDowntime())
+	n.muteLeader(a)
+}
+
+// muteLeader mostly keeps the attacked member from hearing the leader for a while.
+func (n *nemesis) muteLeader(a *attack) {
 	w, m, d := n.world, a.member, a.draws
-	w.TellFault("server %d is killed", m.id)
-	m.Kill(m.BriefDowntime())
 	if leader := w.leader(); leader != nil && (d.Chance(2*draw.Million/3) || w.knobs.aimsRot) {
 		w.TellFault("server %d does not hear server %d, which leads", m.id, leader.id)
-		n.muteMember(schedule.BitRot, leader, 1<<m.place, 4*n.drawOutage(d))
+		n.muteMember(a.Fault, leader, 1<<m.place, 4*n.drawOutage(d))
 	}
 }
 
 // destroys lists the faults that destroy durable data.
-var destroys = [schedule.Faults]bool{schedule.BitRot: true, schedule.Misdirected: true, schedule.Wipe: true}
+var destroys = [schedule.Faults]bool{schedule.BitRot: true, schedule.Misdirected: true, schedule.Wipe: true, schedule.LostFile: true}
 
 // drawAtlasMember draws a member of the atlas; nil: the atlas is empty.
 func (w *world) drawAtlasMember(d draw.Draws) *member {

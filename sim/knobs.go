@@ -106,6 +106,7 @@ func drawKnobs(c Config) knobs {
 	k.drawLeases(c)
 	k.drawUpgrades(c)
 	k.drawCopying(c)
+	k.drawLostFiles(c)
 	k.drawTimeouts(c)
 	k.drawWaits(c)
 	k.drawMinimums(c)
@@ -204,6 +205,13 @@ func (k *knobs) drawCopying(c Config) {
 	switch c.Profile {
 	case Default, Swarm, Slow, Disks:
 		k.Enabled[schedule.FullCOWDisk] = some && k.Enabled != [schedule.Faults]bool{}
+	}
+}
+
+// drawLostFiles lets members lose files in half of the runs of two profiles in which their disks rot.
+func (k *knobs) drawLostFiles(c Config) {
+	if d := draw.New(c.Seed, "lost files"); (c.Profile == Disks || c.Profile == Swarm) && k.Enabled[schedule.BitRot] && d.Chance(draw.Million/2) {
+		k.enable(d, []time.Duration{second, 3 * second, 10 * second}, schedule.LostFile)
 	}
 }
 

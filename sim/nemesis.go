@@ -44,7 +44,7 @@ var attacks = [schedule.Faults]func(*nemesis, *attack) bool{
 	schedule.ClientClockFreeze: (*nemesis).freezeClock, schedule.WallJump: (*nemesis).jumpWall,
 	schedule.Members: (*nemesis).changeMembers, schedule.Upgrade: (*nemesis).installProgram, schedule.FullCOWDisk: (*nemesis).harmDisk,
 	schedule.Rollback: (*nemesis).rollBack, schedule.GracefulStop: (*nemesis).stopGracefully, schedule.HungDisk: (*nemesis).hangDisk,
-	schedule.Dismissal: (*nemesis).dismiss, schedule.FileError: (*nemesis).harmDisk,
+	schedule.Dismissal: (*nemesis).dismiss, schedule.FileError: (*nemesis).harmDisk, schedule.LostFile: (*nemesis).harmDisk,
 }
 
 func newNemesis(w *world) *nemesis {

@@ -51,7 +51,7 @@ func openFounder(id raft.ID, directory FS) (Identity, *Log, error) {
 		return Identity{}, nil, err
 	}
 	if identity.Formed() {
-		return identity, nil, identity.check(Options{Member: id})
+		return identity.Identity, nil, identity.check(Options{Member: id})
 	}
 	log, recovered, err := Open(directory, Options{Member: id, SegmentSize: bootstrapSegment})
 	return recovered.Identity, log, err

@@ -26,11 +26,11 @@
 //
 // # Files
 //
-//	identity                   cluster, member, incarnation, promise, longest lease, format; one sector, twice
+//	identity                   cluster, member, incarnation, promise, longest lease, tip; one sector, twice
 //	0000000000000001.segment   records, in sectors; see sector.go and record.go
 //	snapshot-00000000000000a0  a snapshot, by its index; the two newest are kept
 //	successor                  the cluster that goes on in place of this one; Open refuses from then on
-//	log.incomplete             the end of the log was taken away while it was in use; Open refuses
+//	log.incomplete             left by 0.5.0 when the end of the log was taken away in use; Open refuses
 //	*.new                      being written; deleted by the next Open
 //	LOCK                       locked by the process that has the directory
 //
@@ -40,10 +40,11 @@
 //     deleted.
 //   - A received snapshot, and a lease longer than any before it, are durable when the Append of their record returns.
 //     The lease is kept in the identity, and so is the mark of a rollback, which changes as early.
+//   - The tip (below) is durable when Open returns, and when the Sync returns that has begun a segment or ended a claim.
 //   - The mark (below) is written at the end of Form, Join and Open, and when the log has been idle for a moment. It is
 //     not fsynced.
 //   - identity, snapshots and successor are written under another name, fsynced and renamed, and the directory is
-//     fsynced. A crash leaves the old file or the new one.
+//     fsynced. A crash leaves the old file or the new one. Once the cluster is formed, identity is overwritten in place.
 //   - Form and Join write the first snapshot and the first segment, and only then the identity that names the cluster.
 //     Before that rename the directory is unformed, and after it formed.
 //
@@ -67,6 +68,7 @@
 //
 //   - The records since then begin at the place of the mark, and are the only other thing written there.
 //   - The zeros of the next segment are written again from where they were last fsynced.
+//   - The identity is written again as a whole.
 //   - Any other file is removed and written again: it does not have its final name yet.
 //
 // Direct writes leave no pages behind. A loss of power between two attempts leaves some sectors of the records, as
@@ -130,6 +132,24 @@
 // (os_direct_linux.go) exclude that. A false doubt costs the cluster an election, and this member's vote until all
 // others have answered. Missing a real loss would cost acknowledged entries.
 //
+// # How a lost file is noticed
+//
+// Whichever segments and snapshots are deleted, emptied or cut short, Open returns all that was acknowledged, or says
+// what may be missing. The segments alone can't show that: without the newest ones a log looks shorter, and without the
+// oldest ones as if they had been released. So the identity, without which Open refuses the directory, holds the tip of
+// the log (tip.go):
+//
+//   - The newest segment with a durable record. If the readable records end before it, the last record is lost.
+//   - The segment that holds a claim (below), while the claim stands.
+//   - Where the log ends, in case the remaining records have only terms and votes. Any record with entries shows by
+//     their indexes whether earlier entries or a snapshot are missing.
+//
+// The tip is written after the record that it tells of, and before that record is acknowledged. A crash between the two
+// leaves a tip that says too little, and nothing rests on the difference.
+//
+// A loss that costs nothing is no damage. That is so for the reserved segment, for an older snapshot, and for segments
+// that the newest snapshot covers (recovery_covered.go).
+//
 // # How a damaged log is opened
 //
 // Reading goes on after the damage (recovery_gap.go). The last record matters most, because it has the newest term and
@@ -144,9 +164,9 @@
 // If the last record may be lost, the member may have promised its vote in it. Damage.Doubt says so, and everything
 // else in Damage is then only what can be read. Raft abstains until it has reached a term in which it has certainly not
 // voted (docs/internals/raft.md). The first record of that higher term ends the doubt in the log too, and becomes the
-// claim: whatever was lost, was lost in lower terms. There is also a doubt when a segment is missing or was cut short,
-// which no disk does, and when the first record of a segment is lost, because the log may have been rewritten there
-// with a doubt of its own.
+// claim: whatever was lost, was lost in lower terms. There is also a doubt when a needed segment is missing or was cut
+// short, which no disk does, and when the first record of a segment is lost, because the log may have been rewritten
+// there with a doubt of its own.
 //
 // If no snapshot can be read, the log begins with an empty one at index 0, which tells only who belonged to the
 // cluster, as far as a damaged snapshot still says it. All entries of the log are then after a gap. If it has no
@@ -174,16 +194,13 @@
 //
 // # When files are taken away while the log is in use
 //
-// A member whose files are deleted still has everything in memory, and an exit would destroy that. So the log of
-// package daemon goes on, and a periodic check reports the loss (watch.go). A log from Open has no such check. The
-// watched log holds a handle of its directory, and stays durable when the directory is moved or hidden. It never writes
-// to another directory that takes the path. If its own is deleted, or holds another identity, new files are discarded.
-// Sync promises nothing for a segment that is deleted or discarded.
+// A member whose files are deleted still has everything in memory, and an exit would destroy that. So a log from
+// OpenWatched goes on, and Check reports the loss. The watched log holds a handle of its directory, and stays durable
+// when the directory is moved or hidden. It never writes to another directory that takes the path. If its own is
+// deleted, or holds another identity, new files are discarded. Sync promises nothing for a segment that is deleted or
+// discarded. A reserved segment that is lost is reserved again before it takes a record.
 //
-// Open notices a lost file by the entries after it. So what is left may pass for the whole log after the loss of the
-// segment in use, of the last one with entries, or of one with a claim. The check and Close then create log.incomplete,
-// which stays until all files that the log needs are intact again. OpenSalvage lists it as damage. A crash before the
-// next check leaves no such file, nor does a loss while the log is closed.
+// Check looks at names, inodes and sizes, and leaves no trace in the directory: the next Open decides what is lost.
 //
 // # What Open does
 //
@@ -197,6 +214,7 @@
 //     written again and fsynced, alone. Then the whole segment is written again, with zeros after its end, and fsynced.
 //  5. It appends and fsyncs the first record of a new epoch. If a write that was cut off ever reappears after that
 //     record, its lower epoch shows that it is not part of the log.
+//  6. It writes and fsyncs the identity, with the tip.
 //
 // In place of steps 4 and 5, a damaged log is written into a new segment, as described above.
 //
@@ -214,6 +232,5 @@
 //   - Goroutines, and randomness, except for an incarnation that Open is left to draw.
 //   - Repair of lost entries: package raft asks the other members for them.
 //   - A scrub of the segment in use: it is read once it is sealed, and by Open.
-//   - Detection of a deleted newest snapshot when no entries are left in the log that show its absence: no disk removes
-//     files.
+//   - Detection of an old copy of the directory, or of the segment in use: package raft may notice that.
 package wal

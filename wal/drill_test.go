@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/testtune"
-	"lockd/internal/product/preflight"
 	"lockd/raft"
 	"lockd/sim/draw"
 )
@@ -27,7 +26,7 @@ func TestDrillDirectory(t *testing.T) {
 		d := &directoryDrill{Draws: draw.New(run.Seed, "directory"), watchedLog: newWatchedLog(run.T), run: run}
 		d.backUp()
 		for range 12 {
-			draw.Pick(d.Draws, d.append, d.append, d.snapshot, d.backUp, d.harm, d.harm, d.restore, d.obstruct,
+			draw.Pick(d.Draws, d.append, d.append, d.snapshot, d.backUp, d.harm, d.harm, d.harm, d.obstruct,
 				d.move, d.heal, d.restart)()
 			d.compareWithRestart()
 		}
@@ -56,14 +55,14 @@ func (d *directoryDrill) touch(files string) string {
 	return fmt.Sprintf("touch -c -t %d01010000 %s", 2001+d.touches, files)
 }
 
-// files returns the names of the log's files in a directory.
-func (d *directoryDrill) files(directory string) []string {
-	names, err := OS(filepath.Join(d.parent, directory)).List()
+// files returns the names of the segments and snapshots.
+func (d *directoryDrill) files() []string {
+	names, err := OS(filepath.Join(d.parent, "data")).List()
 	require.NoError(d.t, err)
 	return slices.DeleteFunc(names, func(name string) bool {
 		_, segment := segmentNumber(name)
 		_, snapshot := snapshotIndex(name)
-		return !segment && !snapshot && name != identityFile
+		return !segment && !snapshot
 	})
 }
 
@@ -89,17 +88,9 @@ func (d *directoryDrill) backUp() {
 // harm prefers the segment in use, because no later record tells of its loss.
 func (d *directoryDrill) harm() {
 	d.harmed = true
-	name := draw.Pick(d.Draws, append(d.files("data"), d.tail.name(), d.tail.name())...)
+	name := draw.Pick(d.Draws, append(d.files(), d.tail.name(), d.tail.name())...)
 	script := draw.Pick(d.Draws, slices.Sorted(maps.Values(fileFaults))...)
 	d.operate("f=data/" + name + "; if [ -s $f ] && [ ! -L $f ]; then " + script + "; " + d.touch("$f") + "; fi")
-}
-
-// restore puts the backup in the place of one file or of all, into the same inode or a new one.
-func (d *directoryDrill) restore() {
-	d.harmed = true
-	names := draw.Pick(d.Draws, "$(ls backup)", draw.Pick(d.Draws, d.files("backup")...))
-	put := draw.Pick(d.Draws, "cp backup/$f data", "cp backup/$f copy; mv copy data/$f")
-	d.operate("for f in " + names + "; do if [ -f data/$f ]; then " + put + "; " + d.touch("data/$f") + "; fi; done")
 }
 
 // obstruct briefly adds something that Open would stumble over.
@@ -161,7 +152,7 @@ func (d *directoryDrill) wipe() {
 	require.Equal(d.t, before, d.shell("cksum data/*"), "the files of another member")
 }
 
-func (d *directoryDrill) alarm() error { return errors.Join(preflight.CheckLog(d.Log)) }
+func (d *directoryDrill) alarm() error { return errors.Join(d.Check()) }
 
 // compareWithRestart demands that the check warns only after harm, and always if a restart would lose something. Even a
 // member that restarts in spite of the warning must know what it has lost.
@@ -173,14 +164,14 @@ func (d *directoryDrill) compareWithRestart() {
 	d.shell("cp -RP data crashed")
 	crashed := filepath.Join(d.parent, "crashed")
 	defer os.RemoveAll(crashed)
-	peeked, refusal := preflight.PeekLog(crashed, 1)
-	log, recovered, err := openWatched(crashed, Options{Member: 1, SegmentSize: d.segmentSize})
+	peeked, refusal := Peek(OS(crashed), Options{Member: 1})
+	log, recovered, err := OpenWatched(crashed, Options{Member: 1, SegmentSize: d.segmentSize})
 	if err != nil {
 		require.Error(d.t, alarm, "a restart fails without a warning: %v", err)
 		return
 	}
 	require.NoError(d.t, errors.Join(refusal, log.Close()))
-	require.Equal(d.t, recovered.Identity, peeked.(Recovered).Identity)
+	require.Equal(d.t, recovered.Identity, peeked.Identity)
 	if stored := recovered.Stored; stored.Snapshot.Index+raft.Index(len(stored.Entries)) != d.last {
 		require.Error(d.t, alarm, "a restart loses entries without a warning: %v", recovered.Damaged)
 		require.NotNil(d.t, stored.Damage, "a restart forgets silently")

@@ -37,3 +37,11 @@ func (e *DamageError) Error() string {
 	}
 	return text
 }
+
+// ignoreDamage returns nil for a *DamageError, and any other error as it is.
+func ignoreDamage(err error) error {
+	if _, is := errors.AsType[*DamageError](err); is {
+		return nil
+	}
+	return err
+}

@@ -115,7 +115,10 @@ func (l *Log) form(cluster ClusterID, first raft.Snapshot) error {
 	}
 	identity := l.Identity()
 	identity.Cluster, identity.Promised = cluster, raft.Membership{}
-	return l.setIdentity(identity)
+	if err := l.setIdentity(identity); err != nil {
+		return err
+	}
+	return l.openIdentityFile()
 }
 
 // unform undoes what an earlier Form did before the disk was full.

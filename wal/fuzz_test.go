@@ -74,7 +74,10 @@ func TestWhatIsEncodedIsDecoded(t *testing.T) {
 	}
 	for _, promised := range []raft.Membership{{}, most} {
 		for _, lease := range []time.Duration{0, 3 * time.Second} {
-			identity := Identity{Cluster: ClusterID{7}, Member: 3, Incarnation: 4, Promised: promised, lease: lease}
+			identity := storedIdentity{Identity: Identity{Cluster: ClusterID{7}, Member: 3, Incarnation: 4, Promised: promised, lease: lease}}
+			if promised.Members == nil {
+				identity.tip = tip{segment: 9, claim: 8, end: raft.Position{Index: 6, Term: 5}}
+			}
 			decoded, worn, err := decodeIdentity(encodeIdentity(identity))
 			require.NoError(t, err)
 			require.Nil(t, worn)
@@ -99,7 +102,7 @@ func TestSnapshotChunksCannotBeExchangedOrLeftOut(t *testing.T) {
 }
 
 func TestANewerFormatIsToldFromDamage(t *testing.T) {
-	file := encodeIdentity(Identity{Member: 1, Incarnation: 1})
+	file := encodeIdentity(storedIdentity{Identity: Identity{Member: 1, Incarnation: 1}})
 	file[len(identityMagic)] = rollbackFormat + 1
 	_, _, err := decodeIdentity(file[:sectorSize])
 	require.NotErrorIs(t, err, ErrNewerFormat, "the check is wrong: this is a flipped bit")
@@ -110,7 +113,7 @@ func TestANewerFormatIsToldFromDamage(t *testing.T) {
 // A binary that would forget a lease must not open the directory. A file without a lease keeps the old format.
 func TestOnlyALeaseTakesANewerFormat(t *testing.T) {
 	format := func(identity Identity) uint32 {
-		return binary.LittleEndian.Uint32(encodeIdentity(identity)[len(identityMagic):])
+		return binary.LittleEndian.Uint32(encodeIdentity(storedIdentity{Identity: identity})[len(identityMagic):])
 	}
 	require.EqualValues(t, 1, format(Identity{Member: 1, Incarnation: 1}))
 	require.EqualValues(t, 2, format(Identity{Member: 1, Incarnation: 1, lease: 1}))
@@ -213,9 +216,9 @@ func FuzzDecodeSnapshotHead(f *testing.F) {
 }
 
 func FuzzDecodeIdentity(f *testing.F) {
-	f.Add(encodeIdentity(Identity{Cluster: ClusterID{1}, Member: 1, Incarnation: 2}))
-	f.Add(encodeIdentity(Identity{Cluster: ClusterID{1}, Member: 1, Incarnation: 2, lease: 3}))
-	f.Add(encodeIdentity(Identity{Member: 1, Incarnation: 2, Promised: raft.Membership{Members: []raft.Member{{ID: 1, Incarnation: 2}}}}))
+	f.Add(encodeIdentity(storedIdentity{Identity: Identity{Cluster: ClusterID{1}, Member: 1, Incarnation: 2}}))
+	f.Add(encodeIdentity(storedIdentity{Identity: Identity{Cluster: ClusterID{1}, Member: 1, Incarnation: 2, lease: 3}}))
+	f.Add(encodeIdentity(storedIdentity{Identity: Identity{Member: 1, Incarnation: 2, Promised: raft.Membership{Members: []raft.Member{{ID: 1, Incarnation: 2}}}}}))
 	f.Fuzz(func(t *testing.T, file []byte) {
 		padded := append(bytes.Clone(file), zeroSector[:]...)[:sectorSize]
 		for _, candidate := range [][]byte{file, resealed(padded)} {

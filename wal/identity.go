@@ -33,16 +33,25 @@ type Identity struct {
 // Formed reports whether the cluster exists and this directory belongs to it.
 func (i Identity) Formed() bool { return i.Cluster != ClusterID{} }
 
+// storedIdentity is the content of identityFile.
+type storedIdentity struct {
+	Identity
+	tip     tip
+	oneCopy bool // the file is an old one
+}
+
 // identityFile holds one sector, twice: no other member has its content, so one copy may be corrupted. The file is
-// replaced as a whole, by a rename. Old files have one copy.
+// replaced by a rename until the cluster is formed, and overwritten in place afterwards. Old files have one copy.
 //
-//	magic 8 | format 4 | cluster 16 | member 8 | incarnation 8 | length 4 | promised | zeros | lease 8 | check 4
+//	magic 8 | format 4 | cluster 16 | member 8 | incarnation 8 | length 4 | promised or tip | zeros | lease 8 | check 4
 //
-// The length is that of the promised membership, in bytes, encoded as in a log's entry. The lease is in nanoseconds. A
-// file without a lease has format 1, with zeros in its place. A binary that would forget the lease refuses format 2.
-// Format 3 has the same fields, and says that the directory is an old copy whose log is not repaired yet. The check is
-// the CRC32C of everything before it. Magic, format and check keep their places in every later format, so that a
-// flipped bit is never mistaken for a newer version.
+// Until the cluster is formed, the length is that of the promised membership, in bytes, encoded as in a log's entry.
+// Afterwards it is zero, and the tip follows, where releases up to 0.5.0 write zeros and read nothing.
+//
+// The lease is in nanoseconds. A file without a lease has format 1, with zeros in its place. A binary that would forget
+// the lease refuses format 2. Format 3 has the same fields, and says that the directory is an old copy whose log is not
+// repaired yet. The check is the CRC32C of everything before it. Magic, format and check keep their places in every
+// later format, so that a flipped bit is never mistaken for a newer version.
 const (
 	identityFile  = "identity"
 	identityMagic = "lockd-id"
@@ -60,7 +69,7 @@ const MaxMembers = (leaseOffset - 8 - 4 - 16 - 8 - 8 - 4) / 16
 // maxPromise is the length of the encoded membership at most, in bytes.
 const maxPromise = 16 * MaxMembers
 
-func encodeIdentity(identity Identity) []byte {
+func encodeIdentity(identity storedIdentity) []byte {
 	format := uint32(formatVersion)
 	if identity.lease > 0 {
 		format = leaseFormat
@@ -76,6 +85,9 @@ func encodeIdentity(identity Identity) []byte {
 	buffer = binary.LittleEndian.AppendUint64(buffer, identity.Incarnation)
 	promised := raft.AppendMembership(nil, identity.Promised)
 	buffer = append(binary.LittleEndian.AppendUint32(buffer, uint32(len(promised))), promised...)
+	if len(promised) == 0 {
+		buffer = appendTip(buffer, identity.tip)
+	}
 	buffer = append(buffer, zeroSector[:leaseOffset-len(buffer)]...)
 	sector := appendCheck(binary.LittleEndian.AppendUint64(buffer, uint64(identity.lease)))
 	return append(sector, sector...)
@@ -86,7 +98,7 @@ func appendCheck(buffer []byte) []byte {
 }
 
 // decodeIdentity returns the first intact copy, and the damage of the other one, if there is any.
-func decodeIdentity(file []byte) (Identity, *DamageError, error) {
+func decodeIdentity(file []byte) (storedIdentity, *DamageError, error) {
 	const damagedCopy = "one of two copies is not as it was written"
 	first, err := decodeIdentitySector(file[:min(sectorSize, len(file))])
 	if len(file) != identitySize {
@@ -101,42 +113,47 @@ func decodeIdentity(file []byte) (Identity, *DamageError, error) {
 	case wrong == nil:
 		return second, &DamageError{File: identityFile, Reason: damagedCopy}, nil
 	}
-	return Identity{}, nil, err
+	return storedIdentity{}, nil, err
 }
 
-func decodeIdentitySector(file []byte) (Identity, error) {
+func decodeIdentitySector(file []byte) (storedIdentity, error) {
 	damaged := &DamageError{File: identityFile, Reason: "not as it was written"}
 	if len(file) != sectorSize || !bytes.HasPrefix(file, []byte(identityMagic)) {
-		return Identity{}, damaged
+		return storedIdentity{}, damaged
 	}
 	if binary.LittleEndian.Uint32(file[sectorSize-4:]) != crc32.Checksum(file[:sectorSize-4], castagnoli) {
-		return Identity{}, damaged
+		return storedIdentity{}, damaged
 	}
 	in := decoder{rest: file[len(identityMagic):]}
 	format := in.uint32()
 	if format > rollbackFormat {
-		return Identity{}, fmt.Errorf("%w: its format is %d, this version reads up to %d", ErrNewerFormat, format, rollbackFormat)
+		return storedIdentity{}, fmt.Errorf("%w: its format is %d, this version reads up to %d", ErrNewerFormat, format, rollbackFormat)
 	}
 	identity := Identity{Cluster: ClusterID(in.bytes(16)), Member: raft.ID(in.uint64()), Incarnation: in.uint64()}
 	identity.rolledBack = format == rollbackFormat
 	promised, err := raft.DecodeStoredMembership(in.bytes(int(min(in.uint32(), maxPromise+1))))
 	identity.Promised, identity.lease = promised, time.Duration(binary.LittleEndian.Uint64(file[leaseOffset:]))
 	if err != nil || identity.Member == 0 || identity.Incarnation == 0 || identity.lease < 0 {
-		return Identity{}, damaged
+		return storedIdentity{}, damaged
 	}
-	return identity, nil
+	stored := storedIdentity{Identity: identity}
+	if len(promised.Members) == 0 {
+		stored.tip = in.tip()
+	}
+	return stored, nil
 }
 
 // readIdentity returns false if there is no identity: only a directory that was never used may lack one.
-func readIdentity(directory FS) (Identity, *DamageError, bool, error) {
+func readIdentity(directory FS) (storedIdentity, *DamageError, bool, error) {
 	file, err := readFile(directory, identityFile)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Identity{}, nil, false, nil
+		return storedIdentity{}, nil, false, nil
 	}
 	if err != nil {
-		return Identity{}, nil, false, err
+		return storedIdentity{}, nil, false, err
 	}
 	identity, damaged, err := decodeIdentity(file)
+	identity.oneCopy = len(file) != identitySize
 	return identity, damaged, true, err
 }
 

@@ -59,17 +59,18 @@ func TestALeaseThatOpenReturnsIsDurable(t *testing.T) {
 	}
 }
 
-// If there is no free space for the lease, nothing of the record is kept, and the record may be appended again.
+// A lease needs no free space, unless the file system copies on write. Then the record may be appended again.
 func TestALeaseThatFindsNoRoomIsPromisedLater(t *testing.T) {
 	directory := newDisk(1)
 	log := formed(t, directory)
 	directory.SetCapacity(directory.Used())
-	require.ErrorIs(t, promise(log, 1, time.Second), wal.ErrDiskFull)
-	require.NoError(t, promise(log, 1, 0), "votes and terms have their space")
+	require.NoError(t, promise(log, 1, time.Second))
+	directory.CopyOnWrite(true)
+	require.ErrorIs(t, promise(log, 2, time.Minute), wal.ErrDiskFull)
 	directory.SetCapacity(1 << 20)
-	require.NoError(t, promise(log, 2, time.Second))
+	require.NoError(t, promise(log, 2, time.Minute))
 	require.NoError(t, log.Close())
-	require.Equal(t, time.Second, leaseOf(t, directory))
+	require.Equal(t, time.Minute, leaseOf(t, directory))
 }
 
 // Both copies of the identity have the lease. A salvage reads a directory with a lease as it does one without.

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -17,7 +18,7 @@ type Log struct {
 	directory       FS
 	lock            io.Closer
 	identity        atomic.Pointer[Identity]
-	changesIdentity atomic.Bool  // the file may be ahead of identity
+	identityFile    File         // nil until the cluster is formed
 	damagedIdentity *DamageError // the copy that Open found damaged; nil: both were intact
 	segmentSize     int64
 	snapshots       snapshotStore
@@ -25,8 +26,9 @@ type Log struct {
 	full            atomic.Bool
 	copiesOnWrite   bool // a write to reserved space found the disk full
 
-	sealedMutex  sync.Mutex // guards changes of sealed, and segment.damaged
+	sealedMutex  sync.Mutex // guards changes of sealed and tip, and segment.damaged
 	sealed       []*segment // oldest first
+	tip          tip        // as the identity file has it
 	claim        *claim     // nil: the log lacks nothing
 	claimEndedBy uint64     // the record that has ended the claim; zero: none has
 	firstSegment uint32     // the log begins here; older segments are from before it was rewritten
@@ -43,6 +45,7 @@ type Log struct {
 	marked   uint64 // of the last record with a mark after it
 	term     raft.Term
 	vote     raft.ID
+	end      raft.Position // of the last entry appended, or of the snapshot that has replaced all entries
 
 	// replacedAt is the index of the first snapshot that has replaced the log since the last fsync. Zero: none has.
 	replacedAt raft.Index
@@ -144,7 +147,7 @@ func (l *Log) updateIdentity(r *raft.Record) error {
 		return nil
 	}
 	identity.lease, identity.rolledBack = max(identity.lease, r.Lease), r.RolledBack
-	return l.setIdentity(identity)
+	return l.overwriteIdentity(identity, l.tip)
 }
 
 func (l *Log) append(r record) error {
@@ -155,8 +158,12 @@ func (l *Log) append(r record) error {
 	}
 	l.encode(l.body)
 	l.updateClaim(r)
-	if r.base.kind == baseReplace && l.replacedAt == 0 {
-		l.replacedAt = r.base.index
+	if r.base.kind == baseReplace {
+		l.replacedAt = cmp.Or(l.replacedAt, r.base.index)
+		l.end = raft.Position{Index: r.base.index, Term: r.base.term}
+	}
+	if n := len(r.entries); n > 0 {
+		l.end = positionOf(&r.entries[n-1])
 	}
 	l.term, l.vote = r.term, r.vote
 	l.tail.last = max(l.tail.last, r.last())
@@ -249,10 +256,12 @@ func (l *Log) flush() error {
 	if err := commit(l.tail.file, l.pending, l.tail.end); err != nil {
 		return l.noteDiskFull(err)
 	}
+	if err := l.saveTip(); err != nil {
+		return err
+	}
 	l.tail.end += int64(len(l.pending))
 	l.pending = l.pending[:0]
 	l.synced, l.replacedAt = l.sequence, 0
-	noteCommitted(l.tail)
 	return nil
 }
 
@@ -401,7 +410,9 @@ func (l *Log) Close() error {
 	var errs []error
 	if watched, is := l.directory.(*watchedDirectory); is {
 		defer watched.release()
-		errs = append(errs, watched.checkAtClose())
+	}
+	if l.identityFile != nil {
+		errs = append(errs, l.identityFile.Close())
 	}
 	for _, s := range []*segment{l.tail, l.next} {
 		if s != nil && s.file != nil {

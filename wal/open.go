@@ -96,12 +96,13 @@ func (l *Log) openIdentity(options Options, files files) error {
 		return err
 	}
 	if found {
-		l.identity.Store(&identity)
+		l.identity.Store(&identity.Identity)
+		l.tip = identity.tip
 	}
 	err = files.removeLeftovers(l.directory)
-	if err == nil && damaged != nil {
+	if err == nil && (damaged != nil || identity.oneCopy) {
 		l.damagedIdentity = damaged
-		return l.setIdentity(identity)
+		return l.setIdentity(identity.Identity)
 	}
 	if err != nil || found {
 		return err
@@ -110,12 +111,12 @@ func (l *Log) openIdentity(options Options, files files) error {
 }
 
 // checkedIdentity is readIdentity, and refuses a directory that the member must not use.
-func checkedIdentity(directory FS, options Options, files files) (Identity, *DamageError, bool, error) {
+func checkedIdentity(directory FS, options Options, files files) (storedIdentity, *DamageError, bool, error) {
 	if files.retired {
-		return Identity{}, nil, false, retired(directory)
+		return storedIdentity{}, nil, false, retired(directory)
 	}
 	if files.incomplete {
-		return Identity{}, nil, false, incompleteError()
+		return storedIdentity{}, nil, false, incompleteError()
 	}
 	identity, damaged, found, err := readIdentity(directory)
 	switch {
@@ -128,11 +129,10 @@ func checkedIdentity(directory FS, options Options, files files) (Identity, *Dam
 	return identity, damaged, found, err
 }
 
+// setIdentity replaces the identity file by a new one.
 func (l *Log) setIdentity(identity Identity) error {
-	l.changesIdentity.Store(true)
-	defer l.changesIdentity.Store(false)
 	write := func(file File) error {
-		_, err := file.WriteAt(encodeIdentity(identity), 0)
+		_, err := file.WriteAt(encodeIdentity(storedIdentity{Identity: identity, tip: l.tip}), 0)
 		return err
 	}
 	if err := replaceFile(l.directory, identityFile, identitySize, write); err != nil {
@@ -144,11 +144,7 @@ func (l *Log) setIdentity(identity Identity) error {
 
 // recover reads a formed directory. It changes nothing before everything has been read.
 func (l *Log) recover(files files) (Recovered, error) {
-	reading := recovery{directory: l.directory}
-	if n := len(files.snapshots); n > 0 {
-		reading.newestSnapshot = files.snapshots[n-1]
-	}
-	damaged, err := reading.read(files.segments)
+	reading, damaged, err := readLog(l.directory, files, l.tip)
 	if err != nil {
 		return Recovered{}, err
 	}
@@ -157,7 +153,11 @@ func (l *Log) recover(files files) (Recovered, error) {
 		return Recovered{}, err
 	}
 	damaged = cmp.Or(damaged, lost, l.damagedIdentity)
-	if err := l.resume(&reading, snapshot, lost != nil); err != nil {
+	if err := l.openIdentityFile(); err != nil {
+		return Recovered{}, err
+	}
+	l.tip = tip{} // so it is saved again: what was read of the identity may be in the page cache only
+	if err := l.resume(reading, snapshot, lost != nil); err != nil {
 		return Recovered{}, err
 	}
 	if err := l.snapshots.removeUnlisted(files.snapshots); err != nil {
@@ -190,11 +190,12 @@ func (l *Log) resume(reading *recovery, snapshot raft.Snapshot, fallen bool) err
 	l.restoreState(reading, snapshot)
 	l.claim = claimOf(reading.replay.damage)
 	if broken {
-		err := l.rewrite(reading, snapshot)
-		if err == nil {
-			l.firstSegment = l.tail.number
+		return l.rewrite(reading, snapshot)
+	}
+	for _, number := range reading.skipped {
+		if err := removeDurably(l.directory, segmentName(number)); err != nil {
+			return err
 		}
-		return err
 	}
 	if reading.rewritten != nil {
 		l.firstSegment = reading.rewritten.number
@@ -202,10 +203,10 @@ func (l *Log) resume(reading *recovery, snapshot raft.Snapshot, fallen bool) err
 	return l.resumeTail(reading, under)
 }
 
-// restoreState takes the epoch, sequence, term and vote from what was read.
+// restoreState takes the epoch, sequence, term, vote and end from what was read.
 func (l *Log) restoreState(reading *recovery, snapshot raft.Snapshot) {
 	l.epoch = reading.maxEpoch + 1
-	l.sequence = reading.sequence
+	l.sequence, l.end = reading.sequence, reading.replay.end()
 	l.term, l.vote = reading.replay.term, reading.replay.vote
 	if snapshot.Term > l.term {
 		// The snapshot was received, but its record is lost: no vote was given in its term.
@@ -231,6 +232,14 @@ func (l *Log) resumeTail(reading *recovery, under base) error {
 	return l.writeMark()
 }
 
+// incompleteFile is what 0.5.0 leaves when the end of a running member's log is taken away.
+const incompleteFile = "log.incomplete"
+
+func incompleteError() *DamageError {
+	const reason = "its end was deleted or replaced while the member ran, as the file " + incompleteFile + " says"
+	return &DamageError{File: "the log", Reason: reason}
+}
+
 // files are the names in the directory, sorted by kind and number.
 type files struct {
 	segments   []uint32
@@ -238,6 +247,14 @@ type files struct {
 	leftovers  []string
 	retired    bool
 	incomplete bool
+}
+
+// newestSnapshot returns the highest index of any snapshot, or zero.
+func (f files) newestSnapshot() raft.Index {
+	if len(f.snapshots) == 0 {
+		return 0
+	}
+	return f.snapshots[len(f.snapshots)-1]
 }
 
 func list(directory FS) (files, error) {
@@ -274,7 +291,7 @@ func (f files) removeLeftovers(directory FS) error {
 // remove deletes all segments and snapshots.
 func (f files) remove(directory FS) error {
 	for _, number := range f.segments {
-		if err := directory.Remove((&segment{number: number}).name()); err != nil {
+		if err := directory.Remove(segmentName(number)); err != nil {
 			return err
 		}
 	}

@@ -81,6 +81,7 @@ func TestTheKernelIsAskedForEachFsyncInOrder(t *testing.T) {
 		"-- Append returns",
 
 		"write 2.segment", "fsync 2.segment",
+		"write identity", "fsync identity",
 		"-- Sync returns",
 
 		"remove 1.segment", "fsync directory",

@@ -13,10 +13,12 @@ import (
 // which the log does not have. Anything else is damage.
 type recovery struct {
 	directory      FS
+	tip            tip
 	newestSnapshot raft.Index // its index: a lost record may have brought it
 	replay         replay
 	entryBuffer    []raft.Entry // memory for the entries of one record, reused for the next
 	segments       []*segment
+	skipped        []uint32 // older segments that are not read, because nobody needs them; see recovery_covered.go
 	rewritten      *segment // the segment in which the log was rewritten; nil: it was not
 
 	sequence uint64 // of the log's last record
@@ -32,6 +34,7 @@ type recovery struct {
 	corrupt      []place // sectors that are neither blank nor intact
 	truncated    *place  // end of the first file that is shorter than its sectors say
 	missing      string  // name of the newest file that is not there, though a newer one is; empty: none
+	lost         string  // name of a segment whose loss only the tip shows; empty: none
 	needsRewrite bool    // the log can't continue where it ended
 }
 
@@ -54,7 +57,7 @@ func (r *recovery) read(numbers []uint32) (*DamageError, error) {
 	for i, number := range numbers {
 		s := &segment{number: number}
 		if i > 0 && number != numbers[i-1]+1 {
-			r.missing = (&segment{number: numbers[i-1] + 1}).name()
+			r.missing = segmentName(numbers[i-1] + 1)
 		}
 		r.segments = append(r.segments, s)
 		var err error
@@ -65,6 +68,8 @@ func (r *recovery) read(numbers []uint32) (*DamageError, error) {
 			return nil, err
 		}
 	}
+	r.lost = r.lostSegment()
+	r.takeEndFromTip()
 	return r.assess(), nil
 }
 
@@ -72,6 +77,9 @@ func (r *recovery) read(numbers []uint32) (*DamageError, error) {
 func (r *recovery) readSegment(s *segment, content []byte) error {
 	s.size = int64(len(content)) / sectorSize * sectorSize
 	content = content[:s.size]
+	if s.size == 0 && s.number <= r.tip.segment { // a crash may leave a later one empty, while it is being reserved
+		r.noteTruncated(s)
+	}
 	r.startAtRewrite(s, content)
 	for {
 		sector := uint32(s.end / sectorSize)
@@ -123,7 +131,13 @@ func (r *recovery) noteHeader(s *segment, h header) {
 	r.maxSynced = max(r.maxSynced, h.synced)
 	r.maxSequence = max(r.maxSequence, h.sequence)
 	r.maxEpoch = max(r.maxEpoch, h.epoch)
-	if r.truncated == nil && int64(h.extent)*sectorSize > s.size {
+	if int64(h.extent)*sectorSize > s.size {
+		r.noteTruncated(s)
+	}
+}
+
+func (r *recovery) noteTruncated(s *segment) {
+	if r.truncated == nil {
 		r.truncated = &place{segment: s, sector: uint32(s.size / sectorSize)}
 	}
 }
@@ -163,6 +177,7 @@ func (r *recovery) readAfterGap(at place, h header, content []byte) {
 	}
 	if record, ok := decodeRecord(body, nil); ok {
 		r.afterGap.add(r, at, first, record)
+		at.segment.last = max(at.segment.last, record.last())
 	}
 }
 
@@ -232,7 +247,7 @@ func (r *recovery) findDamage() *DamageError {
 	case r.truncated != nil:
 		return r.damageAt(r.truncated.segment.name(), int64(r.truncated.sector)*sectorSize, "the file was cut short")
 	case len(r.segments) == 0:
-		return r.damageAt((&segment{number: 1}).name(), 0, "the log has no beginning")
+		return r.damageAt(segmentName(1), 0, "the log has no beginning")
 	case len(r.corrupt) > 0:
 		first := r.corrupt[0]
 		return r.damageAt(first.segment.name(), int64(first.sector)*sectorSize,
@@ -241,6 +256,8 @@ func (r *recovery) findDamage() *DamageError {
 		return r.damageAt(r.segments[0].name(), 0, "the log's first record is not there")
 	case r.maxSynced > r.sequence:
 		return r.damageAt(r.tail.name(), r.tail.end, "a record that was durable is not there")
+	case r.lost != "":
+		return r.damageAt(r.lost, 0, "the file or its records are missing")
 	}
 	return nil
 }

@@ -25,7 +25,7 @@ func (r *recovery) lostVoteReason() string {
 		last = r.afterGap.lastHeader.sequence
 	}
 	switch {
-	case r.truncated != nil || r.missing != "":
+	case r.truncated != nil || r.missing != "" || r.lost != "":
 		return "nobody can tell what stood there"
 	case r.maxSynced > last:
 		return "the last record is lost"
@@ -53,7 +53,7 @@ func (r *recovery) markDoubt() {
 
 // recordLoss takes the newest term and vote from after the damage, and notes what the log has lost.
 func (r *recovery) recordLoss() {
-	highest := r.newestSnapshot
+	highest := max(r.newestSnapshot, r.tip.end.Index)
 	if r.replay.first > 0 {
 		highest = max(highest, r.replay.last())
 	}
@@ -82,7 +82,7 @@ func (r *recovery) startAtRewrite(s *segment, content []byte) {
 			older.last = max(older.last, first.damage.End.Index)
 		}
 	}
-	*r = recovery{directory: r.directory, newestSnapshot: r.newestSnapshot, segments: r.segments, rewritten: s}
+	*r = recovery{directory: r.directory, tip: r.tip, newestSnapshot: r.newestSnapshot, segments: r.segments, rewritten: s}
 }
 
 // rewrite writes what is left of the log into a new segment, which becomes the one in use.
@@ -104,7 +104,10 @@ func (l *Log) rewrite(reading *recovery, snapshot raft.Snapshot) error {
 	for _, older := range reading.segments {
 		older.last = max(older.last, damage.End.Index)
 	}
-	l.sealed = reading.segments
+	l.sealed, l.firstSegment = reading.segments, l.tail.number
+	if err := l.saveTip(); err != nil {
+		return err
+	}
 	return l.writeMark()
 }
 

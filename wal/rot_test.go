@@ -156,7 +156,9 @@ func TestADamagedLogIsOpenedAgainAndAgain(t *testing.T) {
 		require.Equal(t, lost, again.Stored.Damage)
 		require.Equal(t, raft.ID(3), again.Stored.Vote)
 		for name, content := range image {
-			require.Equal(t, content, imageOf(t, directory)[name], name)
+			if name != "identity" { // which names the new segment
+				require.Equal(t, content, imageOf(t, directory)[name], name)
+			}
 		}
 		require.NoError(t, log.Close())
 		if err == nil {

@@ -80,7 +80,7 @@ func (s *Salvage) read() error {
 	case !identity.Formed():
 		return ErrUnformed
 	}
-	s.Identity = identity
+	s.Identity = identity.Identity
 	if files.retired {
 		if s.Successor, err = readSuccessor(s.directory); err != nil {
 			return err
@@ -89,7 +89,7 @@ func (s *Salvage) read() error {
 	if err := s.readSnapshot(files.snapshots); err != nil {
 		return err
 	}
-	if err := s.readLog(files.segments); err != nil {
+	if err := s.readLog(files, identity.tip); err != nil {
 		return err
 	}
 	if files.incomplete {
@@ -120,9 +120,8 @@ func (s *Salvage) readSnapshot(indexes []raft.Index) (err error) {
 }
 
 // readLog reads on from the snapshot, up to the first record that is not certainly intact.
-func (s *Salvage) readLog(segments []uint32) error {
-	reading := recovery{directory: s.directory}
-	survived, err := reading.read(segments)
+func (s *Salvage) readLog(files files, tip tip) error {
+	reading, survived, err := readLog(s.directory, files, tip)
 	if survived != nil {
 		s.Damage = append(s.Damage, survived)
 	}
@@ -131,8 +130,7 @@ func (s *Salvage) readLog(segments []uint32) error {
 	}
 	log := &reading.replay
 	if log.first > s.Snapshot.Index+1 {
-		under := segment{number: segments[0]}
-		return s.addDamage(&DamageError{File: under.name(), Reason: "the snapshot that the log goes on from can't be read"})
+		return s.addDamage(&DamageError{File: reading.segments[0].name(), Reason: "the snapshot that the log goes on from can't be read"})
 	}
 	log.compact(s.Snapshot.Index, s.Snapshot.Term)
 	s.Entries = log.entries

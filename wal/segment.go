@@ -26,7 +26,9 @@ type segment struct {
 	damaged bool
 }
 
-func (s *segment) name() string { return fmt.Sprintf("%016x%s", s.number, segmentSuffix) }
+func (s *segment) name() string { return segmentName(s.number) }
+
+func segmentName(number uint32) string { return fmt.Sprintf("%016x%s", number, segmentSuffix) }
 
 func segmentNumber(name string) (uint32, bool) {
 	number, ok := strings.CutSuffix(name, segmentSuffix)
@@ -153,6 +155,9 @@ func (s *segment) zero(to int64) error {
 // roll seals the current segment and begins the next, which has free space for a record of that size. A sealed segment
 // is fsynced: only the last segment can hold an unfinished record.
 func (l *Log) roll(size int64) error {
+	if err := l.dropLostReserve(); err != nil {
+		return err
+	}
 	if err := l.reserve(size); err != nil {
 		return err
 	}

@@ -8,18 +8,12 @@ import (
 	"path/filepath"
 	"sync"
 	"syscall"
-
-	"lockd/internal/product/preflight"
 )
 
-func init() {
-	preflight.OpenWatchedLog = openWatched
-	preflight.CheckLog = func(log any) (lost, unusable error) { return log.(*Log).check() }
-}
-
-// openWatched is Open for an existing directory of the operating system. The log keeps working if the directory or its
-// files are deleted, moved or replaced, though its records may then not be durable. So check it every few seconds.
-func openWatched(directory string, options Options) (*Log, Recovered, error) {
+// OpenWatched is Open for an existing directory of the operating system. The log keeps working if the directory or its
+// files are deleted, moved or replaced, though its records may then not be durable. So call [Log.Check] every few
+// seconds.
+func OpenWatched(directory string, options Options) (*Log, Recovered, error) {
 	w, err := holdDirectory(directory)
 	if err != nil {
 		return nil, Recovered{}, fmt.Errorf("open log: %w", err)
@@ -48,10 +42,6 @@ type watchedDirectory struct {
 
 	mutex    sync.Mutex
 	expected map[string]*expectedFile // nil for a name that the log is creating, renaming or removing
-
-	checkMutex sync.Mutex // guards incompleteFile and the fields below
-	lost       error      // as last found
-	closed     bool
 }
 
 // holdDirectory locks the directory itself, which keeps a second process out after lockFile was deleted. Not every file
@@ -76,8 +66,8 @@ func holdDirectory(path string) (*watchedDirectory, error) {
 	return w, nil
 }
 
-// copyLinkedIdentity replaces a symbolic link by its content, as each change of the identity does. Earlier releases
-// have followed such a link, and an os.Root follows none that leaves it.
+// copyLinkedIdentity replaces a symbolic link by its content. Earlier releases have followed such a link, and an
+// os.Root follows none that leaves it.
 func (w *watchedDirectory) copyLinkedIdentity() error {
 	if info, err := w.root.Lstat(identityFile); err != nil || info.Mode()&fs.ModeSymlink == 0 {
 		return nil
@@ -102,24 +92,21 @@ func (w *watchedDirectory) release() { _, _ = w.handle.Close(), w.root.Close() }
 // adopt becomes the directory of a log that was just opened.
 func (w *watchedDirectory) adopt(l *Log) error {
 	w.log, l.directory, l.snapshots.directory = l, w, w
-	files := map[string]*segment{identityFile: nil}
+	names := []string{identityFile}
 	for _, index := range l.snapshots.indexes {
-		files[snapshotName(index)] = nil
+		names = append(names, snapshotName(index))
 	}
 	for _, s := range append([]*segment{l.tail}, l.sealed...) {
 		if s != nil {
-			files[s.name()] = s
+			names = append(names, s.name())
 		}
 	}
-	for name, s := range files {
+	for _, name := range names {
 		info, err := w.root.Stat(name)
 		if err != nil {
 			return err
 		}
-		w.expected[name] = newExpectedFile(name, info)
-		if s != nil && s.number >= l.firstSegment { // an older one may be damaged, and no Open reads it
-			w.expected[name].noteRecords(s)
-		}
+		w.expected[name] = newExpectedFile(info)
 	}
 	if l.tail != nil {
 		l.tail.file = watchFile(l.tail.file.(*osFile), w.expected[l.tail.name()])
@@ -163,9 +150,7 @@ func (w *watchedDirectory) Create(name string) (File, error) {
 		return nil, err
 	}
 	if created == nil {
-		lost := &expectedFile{}
-		lost.writing.Store(true)
-		w.expect(name, lost)
+		w.expect(name, &expectedFile{})
 		return discardedFile{}, nil
 	}
 	file := created.(*osFile)
@@ -173,7 +158,7 @@ func (w *watchedDirectory) Create(name string) (File, error) {
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	watched := watchFile(file, newExpectedFile(name, info))
+	watched := watchFile(file, newExpectedFile(info))
 	w.expect(name, watched.expected)
 	return watched, nil
 }

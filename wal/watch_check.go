@@ -11,19 +11,20 @@ import (
 	"syscall"
 
 	"lockd/internal/product/safefile"
+	"lockd/raft"
 )
 
-// incompleteFile is empty. While it is there, Open refuses the directory.
-const incompleteFile = "log.incomplete"
-
-func incompleteError() *DamageError {
-	const reason = "its end was deleted or replaced while the member ran, as the file " + incompleteFile + " says"
-	return &DamageError{File: "the log", Reason: reason}
-}
-
-// check is preflight.CheckLog.
-func (l *Log) check() (lost, unusable error) {
-	w := l.directory.(*watchedDirectory)
+// Check reports what has happened to the directory of a log from OpenWatched, and nothing for any other log. It may be
+// called from any goroutine, and reads no file's content.
+//
+// It returns lost if the directory, the identity, the newest snapshot, the segment in use or one that this snapshot
+// does not cover is gone, replaced or cut short. Otherwise it returns unusable if something else may make the next Open
+// fail.
+func (l *Log) Check() (lost, unusable error) {
+	w, is := l.directory.(*watchedDirectory)
+	if !is {
+		return nil, nil
+	}
 	switch lost, displaced := w.checkFiles(), w.isDisplaced(); {
 	case displaced && lost != nil:
 		return errors.New("the data directory was deleted or replaced"), nil
@@ -45,8 +46,8 @@ func (w *watchedDirectory) isDisplaced() bool {
 	return err == nil && !os.SameFile(own, found)
 }
 
-// needed returns the files that the next Open relies on.
-func (w *watchedDirectory) needed() map[string]*expectedFile {
+// written returns the files that the log has finished or has in use.
+func (w *watchedDirectory) written() map[string]*expectedFile {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	files := maps.Clone(w.expected)
@@ -54,86 +55,53 @@ func (w *watchedDirectory) needed() map[string]*expectedFile {
 	return files
 }
 
-// checkFiles returns the fault of one file, and keeps incompleteFile up to date.
+// checkFiles returns the fault of one needed file. It prefers the identity, whose name stays while the log goes on.
 func (w *watchedDirectory) checkFiles() error {
-	w.checkMutex.Lock()
-	defer w.checkMutex.Unlock()
-	if !w.closed {
-		_ = w.inspectAll() // the next check tries again, and so does Close
-	}
-	return w.lost
-}
-
-// checkAtClose finds what was lost or put back since the last check.
-func (w *watchedDirectory) checkAtClose() error {
-	w.checkMutex.Lock()
-	defer w.checkMutex.Unlock()
-	if w.closed {
-		return nil
-	}
-	w.closed = true
-	return w.inspectAll()
-}
-
-// inspectAll sets w.lost and incompleteFile. It prefers to name the identity, whose name stays while the log goes on.
-func (w *watchedDirectory) inspectAll() error {
-	files, incomplete := w.needed(), false
-	w.lost = nil
-	for name, f := range files {
-		if found, err := w.inspect(name, f); err == nil { // an error, such as a lack of descriptors, proves nothing
-			f.fault = found
+	files := w.written()
+	names, newest := []string{identityFile}, raft.Index(0)
+	for name := range files {
+		if index, is := snapshotIndex(name); is {
+			newest = max(newest, index)
 		}
 	}
-	current := w.needed() // the log may have removed or replaced files meanwhile
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if f := files[name]; f.fault != noFault && f == current[name] && !w.staysEmpty(f) {
-			incomplete = incomplete || f.fault != wasOverwritten && w.endsLog(f, files)
-			if w.lost == nil || name == identityFile {
-				w.lost = fmt.Errorf("the data file %s was %s", name, f.fault)
+	for _, name := range append(append(names, snapshotName(newest)), w.log.segmentsAfter(newest)...) {
+		if f := files[name]; f != nil {
+			// The log itself may have removed or replaced the file meanwhile.
+			if fault := f.fault(w.root, name); fault != "" && w.written()[name] == f {
+				return fmt.Errorf("the data file %s was %s", name, fault)
 			}
 		}
 	}
-	if !incomplete && w.lost != nil {
-		return nil
-	}
-	return w.setIncomplete(w.lost != nil)
+	return nil
 }
 
-// endsLog reports whether a file may be the only one that says where the log ends: it is being written, it may hold a
-// claim, or no higher index follows. Without it and the older segments, Open would take them all for released. This
-// errs on the safe side: the claim may have ended, and Open notices some of these losses by itself.
-func (w *watchedDirectory) endsLog(f *expectedFile, files map[string]*expectedFile) bool {
-	if f.writing.Load() || f.segment != 0 && f.segment == w.log.firstSegment {
-		return true
-	}
-	for _, later := range files {
-		if later.segment > f.segment && later.last.Load() > f.last.Load() {
-			return false
+// segmentsAfter returns the names of the segments that Open needs beside a snapshot at that index.
+func (l *Log) segmentsAfter(snapshot raft.Index) (names []string) {
+	l.sealedMutex.Lock()
+	defer l.sealedMutex.Unlock()
+	for _, s := range l.sealed {
+		if len(names) > 0 || s.number >= l.firstSegment && s.last > snapshot || s.number == l.tip.claim {
+			names = append(names, s.name())
 		}
 	}
-	return f.last.Load() > 0
+	return append(names, segmentName(l.tip.segment))
 }
 
-// staysEmpty reports whether a file is a segment without records, which can't get any. The log is whole without it.
-func (w *watchedDirectory) staysEmpty(f *expectedFile) bool {
-	return w.closed && f.segment != 0 && f.end.Load() == 0
-}
-
-func (w *watchedDirectory) setIncomplete(incomplete bool) error {
-	if _, err := w.root.Lstat(incompleteFile); incomplete == (err == nil) {
+// dropLostReserve gives up the reserved segment if its file was deleted, replaced or cut short, so that it is reserved
+// again and no record goes into it.
+func (l *Log) dropLostReserve() error {
+	w, is := l.directory.(*watchedDirectory)
+	if !is || l.next == nil || w.written()[l.next.name()].fault(w.root, l.next.name()) == "" {
 		return nil
 	}
-	return w.change(func() error {
-		if incomplete {
-			return replaceFile(w.osDirectory, incompleteFile, 0, func(File) error { return nil })
-		}
-		return removeDurably(w.osDirectory, incompleteFile)
-	})
+	lost := l.next
+	l.next = nil
+	return lost.file.Close()
 }
 
 // checkUsable returns what may make Open fail, though all files of the log are there.
 func (w *watchedDirectory) checkUsable() error {
-	for _, name := range append([]string{".", lockFile}, slices.Sorted(maps.Keys(w.needed()))...) {
+	for _, name := range append([]string{".", lockFile}, slices.Sorted(maps.Keys(w.written()))...) {
 		if err := safefile.Writable(w.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("%w: correct the owner, the permissions or the mount", err)
 		}

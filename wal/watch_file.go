@@ -1,39 +1,48 @@
 package wal
 
 import (
+	"errors"
 	"io"
 	"io/fs"
+	"os"
 	"sync/atomic"
 )
 
 // expectedFile is what a name in a watched directory should lead to. The writer sets the atomic fields after each
 // operation, so that they never say more than the file holds.
 type expectedFile struct {
-	inode    fs.FileInfo   // nil: the file was discarded
-	segment  uint32        // its number; zero: it is no segment
-	size     atomic.Int64  // reserved
-	end      atomic.Int64  // of a segment's records, which never change
-	last     atomic.Uint64 // the highest index in these records
-	modified atomic.Int64  // the modification time when the log closed or found it, in nanoseconds
-	writing  atomic.Bool   // the log has it open
-	direct   atomic.Bool   // it is written past the page cache
-
-	// The fields below are guarded by watchedDirectory.checkMutex.
-	fault   fault // as last found
-	checked int64 // the offset of a segment's last sector when it was found intact, or of a later, faulty one
+	inode    fs.FileInfo  // nil: the file was discarded
+	size     atomic.Int64 // reserved
+	modified atomic.Int64 // the modification time when the log closed or found it, in nanoseconds
+	writing  atomic.Bool  // the log has it open
 }
 
-func newExpectedFile(name string, info fs.FileInfo) *expectedFile {
+func newExpectedFile(info fs.FileInfo) *expectedFile {
 	f := &expectedFile{inode: info}
-	f.segment, _ = segmentNumber(name)
 	f.size.Store(info.Size())
 	f.modified.Store(info.ModTime().UnixNano())
 	return f
 }
 
-func (f *expectedFile) noteRecords(s *segment) {
-	f.end.Store(s.end)
-	f.last.Store(uint64(s.last))
+// fault says what was done to the file, or returns "" if nothing is known. It reads no content.
+func (f *expectedFile) fault(root *os.Root, name string) string {
+	size := f.size.Load()
+	info, err := root.Lstat(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "deleted or renamed"
+	} else if err != nil {
+		return "" // such as a lack of descriptors, which proves nothing
+	}
+	// FUSE, SMB and overlayfs may give a closed file another inode number, but not another modification time.
+	closed := !f.writing.Load() && name != identityFile
+	renumbered := closed && info.ModTime().UnixNano() == f.modified.Load()
+	switch {
+	case !info.Mode().IsRegular(), !os.SameFile(info, f.inode) && !renumbered:
+		return "replaced"
+	case info.Size() < size:
+		return "truncated"
+	}
+	return ""
 }
 
 // watchedFile keeps an expectedFile up to date. It adds no system call and no lock to a write.
@@ -44,7 +53,6 @@ type watchedFile struct {
 
 func watchFile(file *osFile, expected *expectedFile) *watchedFile {
 	expected.writing.Store(true)
-	expected.direct.Store(file.direct != nil && !file.noDirect)
 	return &watchedFile{file, expected}
 }
 
@@ -62,14 +70,6 @@ func (f *watchedFile) Close() error {
 	}
 	f.expected.writing.Store(false)
 	return f.osFile.Close()
-}
-
-// noteCommitted tells a segment's file, if it is watched, that all its records are durable.
-func noteCommitted(s *segment) {
-	if f, is := s.file.(*watchedFile); is {
-		f.expected.direct.Store(!f.noDirect)
-		f.expected.noteRecords(s)
-	}
 }
 
 // discardedFile stands for a file that has no directory to be in. A log that is open never reads what it writes.

@@ -2,8 +2,6 @@ package wal
 
 import "golang.org/x/sys/unix"
 
-const directFlag = unix.O_DIRECT
-
 // lacksSpace reports whether the file system is known to have fewer free bytes than needed.
 func lacksSpace(path string, needed int64) bool {
 	var system unix.Statfs_t

@@ -2,7 +2,5 @@
 
 package wal
 
-const directFlag = 0
-
 // lacksSpace leaves it to the log to find the disk full.
 func lacksSpace(string, int64) bool { return false }

@@ -39,7 +39,7 @@ func newWatchedLog(t *testing.T) *watchedLog {
 }
 
 func (w *watchedLog) openAgain() (*Log, Recovered, error) {
-	log, recovered, err := openWatched(filepath.Join(w.parent, "link"), Options{Member: 1, SegmentSize: 8 * sectorSize})
+	log, recovered, err := OpenWatched(filepath.Join(w.parent, "link"), Options{Member: 1, SegmentSize: 8 * sectorSize})
 	if err == nil {
 		w.t.Cleanup(func() { _ = log.Close() })
 	}
@@ -75,39 +75,50 @@ func (w *watchedLog) churn() {
 
 func (w *watchedLog) requireLost(text string) {
 	w.t.Helper()
-	lost, _ := w.check()
+	lost, _ := w.Check()
 	require.ErrorContains(w.t, lost, text)
 }
 
 // requireWhole restarts the log, which must have all its entries, and no warning before or after.
 func (w *watchedLog) requireWhole() {
 	w.t.Helper()
-	require.NoError(w.t, errors.Join(w.check()))
+	require.NoError(w.t, errors.Join(w.Check()))
 	require.NoError(w.t, w.Close())
 	log, recovered, err := w.openAgain()
 	require.NoError(w.t, err)
 	require.Nil(w.t, recovered.Damaged)
 	require.Equal(w.t, w.last, recovered.Stored.Snapshot.Index+raft.Index(len(recovered.Stored.Entries)))
 	w.Log = log
-	require.NoError(w.t, errors.Join(w.check()))
+	require.NoError(w.t, errors.Join(w.Check()))
 }
 
-// fileFaults harm the file $f. A touch makes up for a file system's coarse clock.
+// requireNothingLostByKill opens a copy of the directory, which must have all entries, and no doubt about that.
+func (w *watchedLog) requireNothingLostByKill() {
+	w.t.Helper()
+	w.shell("cp -RP data killed")
+	log, recovered, err := Open(OS(filepath.Join(w.parent, "killed")), Options{Member: 1, SegmentSize: w.segmentSize})
+	require.NoError(w.t, err)
+	require.NoError(w.t, log.Close())
+	require.Nil(w.t, recovered.Stored.Damage, recovered.Damaged)
+	require.Equal(w.t, w.last, recovered.Stored.Snapshot.Index+raft.Index(len(recovered.Stored.Entries)))
+}
+
+// fileFaults take the file $f away. A touch makes up for a file system's coarse clock.
 var fileFaults = map[string]string{
 	"deleted":   "rm $f",
 	"renamed":   "mv $f $f.old",
 	"truncated": ": >$f",
 	"linked":    "mv $f moved; ln -s ../moved $f",
-	"zeroed":    "dd if=/dev/zero of=$f bs=$(($(wc -c <$f))) count=1 conv=notrunc; touch -t 200101010000 $f",
-	"scribbled": "echo scribble | dd of=$f conv=notrunc; touch -t 200101010000 $f",
+	"replaced":  "dd if=/dev/zero of=zeros bs=$(($(wc -c <$f))) count=1; touch -t 200101010000 zeros; mv zeros $f",
 }
 
-// forEachFileFault does each kind of harm to each kind of file.
-func forEachFileFault(t *testing.T, test func(w *watchedLog, name string)) {
-	for _, name := range []string{identityFile, snapshotName(1), "0000000000000001.segment", "0000000000000002.segment"} {
+// forEachFileFault does each kind of harm to each of these files.
+func forEachFileFault(t *testing.T, names []string, prepare func(*watchedLog), test func(w *watchedLog, name string)) {
+	for _, name := range names {
 		for harm, script := range fileFaults {
 			t.Run(name+" "+harm, func(t *testing.T) {
 				w := newWatchedLog(t)
+				prepare(w)
 				w.shell("f=data/" + name + "; " + script)
 				test(w, name)
 			})
@@ -115,11 +126,34 @@ func forEachFileFault(t *testing.T, test func(w *watchedLog, name string)) {
 	}
 }
 
-func TestWatchReportsAFileUntilTheLogHasReplacedIt(t *testing.T) {
-	forEachFileFault(t, func(w *watchedLog, name string) {
+func TestWatchReportsANeededFileUntilTheLogHasReplacedIt(t *testing.T) {
+	needed := []string{identityFile, snapshotName(1), segmentName(1), segmentName(2)}
+	forEachFileFault(t, needed, func(*watchedLog) {}, func(w *watchedLog, name string) {
 		w.requireLost(name)
-		w.requireLost(name)
-		w.churn()
+		if name != identityFile { // which the log never replaces
+			w.churn()
+			w.requireWhole()
+		}
+	})
+}
+
+func TestWatchReportsNoLossOfAFileThatNobodyNeeds(t *testing.T) {
+	const last = 21 // in segment 3
+	unneeded := []string{snapshotName(1), segmentName(1), segmentName(2), segmentName(4)}
+	forEachFileFault(t, unneeded, func(w *watchedLog) {
+		w.write(int(last - w.last))
+		require.NoError(w.t, w.SaveSnapshot(raft.Snapshot{Index: last, Term: 1, Membership: watchedMembership}))
+	}, func(w *watchedLog, _ string) {
+		require.NoError(w.t, errors.Join(w.Check()))
+		w.requireNothingLostByKill()
+	})
+}
+
+func TestWatchReservesALostSegmentAgain(t *testing.T) {
+	forEachFileFault(t, []string{segmentName(3)}, func(*watchedLog) {}, func(w *watchedLog, _ string) {
+		w.write(8)
+		require.EqualValues(w.t, 3, w.tail.number)
+		w.requireNothingLostByKill()
 		w.requireWhole()
 	})
 }
@@ -131,105 +165,18 @@ func TestWatchRefusesAnIdentityThatLinksToNothing(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
-func TestWatchReportsAnotherSnapshotUnderTheName(t *testing.T) {
-	w := newWatchedLog(t)
-	require.NoError(t, w.SaveSnapshot(raft.Snapshot{Index: w.last, Term: 1, Membership: watchedMembership}))
-	w.shell("cp data/" + snapshotName(1) + " old; mv old data/" + snapshotName(w.last))
-	w.requireLost("was replaced")
-}
-
-func TestWatchLetsNoRestartForgetSilently(t *testing.T) {
-	forEachFileFault(t, func(w *watchedLog, _ string) {
-		w.write(1)
-		require.NoError(w.t, w.Close())
-		_, recovered, err := w.openAgain()
-		if err == nil && recovered.Stored.Damage == nil {
-			require.Len(w.t, recovered.Stored.Entries, int(w.last-1))
-		}
-	})
-}
-
-func TestWatchMarksAnOldCopyOfTheEndBeforeACrash(t *testing.T) {
-	for laterRecords := range 2 {
-		w := newWatchedLog(t)
-		w.shell("cp data/*2.segment old")
-		w.write(1)
-		require.NoError(t, errors.Join(w.check()))
-		w.shell("cp old data/*2.segment")
-		w.write(laterRecords)
-		w.requireLost("2.segment was replaced")
-		w.shell("cp -R data crashed")
-		crashed := OS(filepath.Join(w.parent, "crashed"))
-		_, _, err := Open(crashed, Options{Member: 1})
-		require.ErrorContains(t, err, incompleteFile)
-		salvage, err := OpenSalvage(crashed)
-		require.NoError(t, err)
-		require.ErrorContains(t, salvage.Damage[len(salvage.Damage)-1], incompleteFile)
-		require.NotEmpty(t, salvage.Entries)
-		require.NoError(t, salvage.Close())
-		w.write(8)
-		w.requireLost("2.segment was replaced") // the hole is still there when the segment is sealed
-	}
-}
-
-func TestWatchRemembersAHoleThatLaterRecordsFollow(t *testing.T) {
-	w := newWatchedLog(t)
-	w.shell("cp data/*2.segment old")
-	require.NoError(t, errors.Join(w.check()))
-	w.write(1)
-	w.shell("cp old data/*2.segment")
-	w.requireLost("2.segment was replaced")
-	w.write(1)
-	w.requireLost("2.segment was replaced")
-}
-
-func TestWatchFindsAHoleAfterAnEarlierSectorWasRepaired(t *testing.T) {
-	w := newWatchedLog(t)
-	w.shell("cp data/*2.segment old")
-	w.write(1)
-	require.NoError(t, errors.Join(w.check()))
-	w.shell("f=$(echo data/*2.segment); " + fileFaults["scribbled"])
-	w.requireLost("2.segment was overwritten")
-	w.shell("cp old data/*2.segment")
-	w.write(1)
-	w.requireLost("2.segment was replaced")
-}
-
-func TestWatchMarksTheLossOfSealedSegmentsOnlyIfNoEntryFollows(t *testing.T) {
-	for _, restarts := range []bool{false, true} {
-		for laterEntries := range 2 {
-			w := newWatchedLog(t)
-			for w.tail.number == 2 {
-				require.NoError(t, errors.Join(w.Append(raft.Record{Sequence: 1, Term: 1}), w.Sync()))
-			}
-			w.write(laterEntries)
-			if restarts {
-				w.requireWhole()
-			}
-			w.shell("rm data/*[12].segment")
-			require.NoError(t, w.Close())
-			if _, recovered, err := w.openAgain(); laterEntries == 0 {
-				require.ErrorContains(t, err, incompleteFile)
-			} else {
-				require.NotNil(t, recovered.Stored.Damage, err)
-			}
-		}
-	}
-}
-
-func TestWatchMarksTheLossOfAClaim(t *testing.T) {
+func TestWatchReportsTheLossOfAClaim(t *testing.T) {
 	w := newWatchedLog(t)
 	require.NoError(t, w.Close())
-	w.shell("f=$(echo data/*3.segment); " + fileFaults["scribbled"])
+	w.shell("rm data/*2.segment")
 	log, recovered, err := w.openAgain()
 	require.NoError(t, err)
 	require.True(t, recovered.Stored.Damage.Doubt)
-	w.Log = log
+	w.Log, w.last = log, 1+raft.Index(len(recovered.Stored.Entries))
 	w.write(8)
-	w.shell("rm data/*[1-4].segment")
-	require.NoError(t, w.Close())
-	_, _, err = w.openAgain()
-	require.ErrorContains(t, err, incompleteFile)
+	require.NoError(t, w.SaveSnapshot(raft.Snapshot{Index: w.last, Term: 1, Membership: watchedMembership}))
+	w.shell("rm data/*4.segment")
+	w.requireLost("4.segment was deleted")
 }
 
 func TestWatchStaysDurableInADirectoryThatIsMoved(t *testing.T) {
@@ -275,9 +222,6 @@ func TestWatchKeepsASecondProcessOutOfAnEmptiedDirectory(t *testing.T) {
 	w.shell("rm data/*")
 	_, _, err := w.openAgain()
 	require.ErrorIs(t, err, ErrInUse)
-	require.NoError(t, w.Close())
-	_, _, err = w.openAgain()
-	require.ErrorContains(t, err, incompleteFile, "or it could bootstrap a new cluster")
 }
 
 func TestWatchRaisesNoFalseAlarm(t *testing.T) {
@@ -286,7 +230,7 @@ func TestWatchRaisesNoFalseAlarm(t *testing.T) {
 	go func() {
 		var err error
 		for err == nil && len(stop) == 0 {
-			err = errors.Join(w.check())
+			err = errors.Join(w.Check())
 		}
 		alarm <- err
 	}()
@@ -319,7 +263,7 @@ func TestWatchReportsWhatElseWouldFailTheNextOpen(t *testing.T) {
 		t.Run(says, func(t *testing.T) {
 			w := newWatchedLog(t)
 			harm(w)
-			lost, unusable := w.check()
+			lost, unusable := w.Check()
 			require.NoError(t, lost)
 			require.ErrorContains(t, unusable, says)
 		})
@@ -332,25 +276,21 @@ func TestWatchKeepsDirectWrites(t *testing.T) {
 
 func TestWatchAcceptsAnotherInodeOnlyForAClosedFile(t *testing.T) {
 	w := newWatchedLog(t)
-	w.shell("for f in data/identity data/snapshot-* data/*1.segment; do cp -p $f copy; mv copy $f; done")
-	require.NoError(t, errors.Join(w.check()))
+	w.shell("for f in data/snapshot-* data/*1.segment; do cp -p $f copy; mv copy $f; done")
+	require.NoError(t, errors.Join(w.Check()))
 	w.shell("cp -p data/*2.segment copy; mv copy data/*2.segment")
 	w.requireLost("2.segment was replaced")
-	w.write(8)
-	w.requireLost("2.segment was replaced")
+	w.shell("cp -p data/identity copy; mv copy data/identity")
+	w.requireLost("identity was replaced")
 }
 
-func TestWatchRefusesNoDirectoryThatIsWholeAtClose(t *testing.T) {
-	for away, back := range map[string]string{"mv data/*2.segment .": "mv *.segment data", "rm data/*3.segment": ""} {
-		w := newWatchedLog(t)
-		w.shell(away)
-		w.requireLost("segment was deleted")
-		w.shell(back)
-		require.NoError(t, w.Close())
-		_, recovered, err := w.openAgain()
-		require.NoError(t, err, away)
-		require.Len(t, recovered.Stored.Entries, int(w.last-1))
-	}
+func TestWatchForgetsAFileThatIsPutBack(t *testing.T) {
+	w := newWatchedLog(t)
+	w.shell("mv data/*2.segment .")
+	w.requireLost("segment was deleted")
+	w.write(1)
+	w.shell("mv *.segment data")
+	w.requireWhole()
 }
 
 // meddling runs a function before the first rename.

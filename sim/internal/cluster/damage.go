@@ -86,8 +86,12 @@ func (m *Member) explainsDamage(file string) bool {
 			return true
 		}
 	}
-	m.damageNoticed = m.damageNoticed || len(misdirected) > 0
-	return len(misdirected) > 0
+	if m.lostFiles {
+		m.env.CountObserved(schedule.LostFile)
+	}
+	explained := len(misdirected) > 0 || m.lostFiles
+	m.damageNoticed = m.damageNoticed || explained
+	return explained
 }
 
 // LostReason returns why the member never returns, or "" if it may.

@@ -15,15 +15,16 @@ import (
 
 // There are three sorts of disk faults. A power loss may take what was never synced; that happens to every member. A
 // write or an fsync may fail, or find the disk full; then the process exits or waits, and nothing durable is lost. But
-// bit rot, a misdirected write and a replaced disk destroy durable data. A cluster survives that on a minority of its
-// members, as long as none of them returns without what it had promised. So a run draws beforehand which members it may
-// happen to (the fault atlas). A member whose damage can't be repaired from the others stays out for the rest of the
-// run.
+// bit rot, a misdirected write, a lost file and a replaced disk destroy durable data. A cluster survives that on a
+// minority of its members, as long as none of them returns without what it had promised. So a run draws beforehand
+// which members it may happen to (the fault atlas). A member whose damage can't be repaired from the others stays out
+// for the rest of the run.
 
 // storage is the history of a member's disk, and what the present process knows about it.
 type storage struct {
 	files           failingFiles // through which the log uses the disk
 	rottenFiles     []string     // files with a flipped bit
+	lostFiles       bool         // files were deleted or cut short
 	damageNoticed   bool         // a process has reported the damage
 	lastOldSegment  int          // segments up to this one may be left from before a damaged log began anew
 	wipes           int          // counts the disks that were destroyed
@@ -76,7 +77,7 @@ func (t *Tuning) atlasSize(members int) int {
 
 // Damaged reports whether durable data was destroyed here, noticed or not. Nothing may depend on such a member.
 func (m *Member) Damaged() bool {
-	return m.wipes > 0 || m.rollbacks > 0 || len(m.rottenFiles) > 0 || len(m.disk.MisdirectedFiles()) > 0
+	return m.wipes > 0 || m.rollbacks > 0 || m.lostFiles || len(m.rottenFiles) > 0 || len(m.disk.MisdirectedFiles()) > 0
 }
 
 // destructible reports whether durable data may be destroyed here.

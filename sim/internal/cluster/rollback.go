@@ -72,10 +72,7 @@ func (m *Member) restoreCopy() {
 	m.disk.ClearFaults()
 	m.disk.SetCapacity(0)
 	for _, name := range slices.Sorted(maps.Keys(m.diskCopy.files)) {
-		file, err := m.disk.Create(name)
-		must(err)
-		_, err = file.WriteAt(m.diskCopy.files[name], 0)
-		must(errors.Join(err, file.Sync(), file.Close()))
+		m.createFile(name, m.diskCopy.files[name])
 	}
 	must(m.disk.SyncDir())
 	m.diskCopy = nil

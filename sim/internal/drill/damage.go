@@ -20,6 +20,7 @@ type loss struct {
 	snapshotLost bool       // the newest one is not
 	headIntact   bool       // all snapshots are damaged, but not the head of the newest one
 	mustDoubt    bool
+	lastHit      int    // the newest segment that may have lost a record; zero: none
 	file         string // that Open must report; empty: the damage need not be noticed
 	offset       int64  // that Open must report; negative: any
 }
@@ -118,7 +119,9 @@ func (d *drill) damageSectors(l *loss) {
 		d.scar(fmt.Sprintf("change at byte %d of", offset), name)
 		l.lose(func(r *written) bool { return holds(*r) })
 		l.file, l.offset = name, offset
-		l.mustDoubt = l.mustDoubt || at == last.end() || at == place{last.segment + 1, 0}
+		if at == last.end() || at == (place{last.segment + 1, 0}) {
+			l.mustDoubt, l.lastHit = true, last.segment
+		}
 	}
 }
 
@@ -209,24 +212,28 @@ func (d *drill) blankSector(l *loss) {
 	l.lose(func(other *written) bool { return other == r })
 }
 
-// cutSegment cuts a segment short, and leaves at least its first sector.
+// cutSegment cuts a segment short, or empties it.
 func (d *drill) cutSegment(l *loss) {
 	number := l.files.records[d.Below(len(l.files.records))].segment
 	content := d.read(segmentName(number))
-	length := disk.SectorSize + d.Below(len(content)-disk.SectorSize)
-	l.file, l.offset, l.mustDoubt = segmentName(number), int64(length/disk.SectorSize*disk.SectorSize), true
+	length := draw.Pick(d.Draws, 0, d.Below(len(content)), d.Below(len(content)))
+	l.file, l.offset, l.mustDoubt, l.lastHit = segmentName(number), int64(length/disk.SectorSize*disk.SectorSize), true, number
 	d.replace(l.file, content[:length])
 	d.scar("cut of", l.file)
 	l.lose(func(r *written) bool { return r.segment == number && r.end().sector*disk.SectorSize > length })
 }
 
-// removeSegments removes a segment between two others, or all of them.
+// removeSegments removes a segment between two others, or all from one onwards.
 func (d *drill) removeSegments(l *loss) {
 	gone := l.files.segments
 	number := l.files.records[d.Below(len(l.files.records))].segment
 	l.file = segmentName(1)
-	if number > l.files.records[0].segment && number < gone[len(gone)-1] {
+	switch {
+	case number == l.files.records[0].segment:
+	case number < gone[len(gone)-1] && d.oneIn(2):
 		gone, l.file = []int{number}, segmentName(number)
+	default:
+		gone, l.file = gone[slices.Index(gone, number):], segmentName(l.files.last().segment)
 	}
 	for _, number := range gone {
 		d.remove(segmentName(number))
@@ -239,11 +246,11 @@ func (d *drill) removeSegments(l *loss) {
 // Where a snapshot's file has the length of its head, and the head.
 const headLengthOffset, headOffset = 12, 16
 
-// damageSnapshots damages the newest snapshot, or several. A missing one shows only by the entries after it.
+// damageSnapshots damages the newest snapshot, or several.
 func (d *drill) damageSnapshots(l *loss) {
 	indexes := d.snapshotIndexes()
 	left := max(0, len(indexes)-1-d.Below(3)/2*d.Below(3))
-	removes := d.latest().last() > d.newest && d.oneIn(4)
+	removes := d.oneIn(4)
 	for _, index := range indexes[left:] {
 		if name := snapshotName(index); removes {
 			d.remove(name)
@@ -287,7 +294,9 @@ func (d *drill) damageIdentity(l *loss) {
 
 func (l *loss) lose(hit func(*written) bool) {
 	for i := range l.records {
-		l.records[i] = l.records[i] || hit(&l.files.records[i])
+		if r := &l.files.records[i]; hit(r) {
+			l.records[i], l.lastHit = true, max(l.lastHit, r.segment)
+		}
 	}
 }
 

@@ -171,6 +171,11 @@ func (l *layout) highest(segment int) (index raft.Index) {
 	return index
 }
 
+// covers reports whether a snapshot covers a segment and all before it.
+func (l *layout) covers(snapshot raft.Index, segment int) bool {
+	return !slices.ContainsFunc(l.records, func(r written) bool { return r.segment <= segment && max(r.base, r.last) > snapshot })
+}
+
 // source returns the number of the record that has written an entry of the log, or -1.
 func (l *layout) source(index raft.Index) int {
 	for i := len(l.records) - 1; i >= 0; i-- {

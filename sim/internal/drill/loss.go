@@ -20,6 +20,16 @@ func (d *drill) checkLoss(l *loss, stored *raft.Stored) {
 		}
 		return
 	}
+	if l.lastHit != 0 && l.lastHit < l.files.last().segment {
+		// Damage to a sealed segment costs nothing if the rest is a whole log, as it is if a snapshot covers that segment.
+		want := d.latest().on(&stored.Snapshot)
+		if want.equal(found) {
+			return
+		}
+		if l.files.firstSegment == 0 && l.files.covers(d.newest, l.lastHit) {
+			violated("Open returns another state, though a snapshot covers all that is lost: %s", found.difference(want))
+		}
+	}
 	checkDoubt(l, had, found)
 	if !found.inDoubt() {
 		checkClaim(l, had, found)

@@ -1,0 +1,98 @@
+package wal
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"lockd/raft"
+)
+
+// tip is what the identity file says about the log. The segments can't say it themselves: a log that has lost its
+// newest segments looks like a shorter one, and a log that has lost its oldest looks as if they had been released.
+//
+// It is saved by Open, after the first commit in each segment, and when a claim ends, each time before the commit is
+// acknowledged. Releases up to 0.5.0 ignore it, so it may be zero, or name a segment that they have released since.
+type tip struct {
+	segment uint32        // has a durable record
+	claim   uint32        // the segment that holds a claim which still stands; zero: there is no claim
+	end     raft.Position // of the log, unless a record in or after segment says where the log ends
+}
+
+// appendTip encodes a tip:
+//
+//	segment 4 | claim 4 | end index 8 | end term 8
+func appendTip(buffer []byte, t tip) []byte {
+	buffer = binary.LittleEndian.AppendUint32(buffer, t.segment)
+	buffer = binary.LittleEndian.AppendUint32(buffer, t.claim)
+	buffer = binary.LittleEndian.AppendUint64(buffer, uint64(t.end.Index))
+	return binary.LittleEndian.AppendUint64(buffer, uint64(t.end.Term))
+}
+
+func (d *decoder) tip() tip {
+	return tip{d.uint32(), d.uint32(), raft.Position{Index: raft.Index(d.uint64()), Term: raft.Term(d.uint64())}}
+}
+
+// saveTip brings the tip up to date. All appended records must be durable, or a crash would leave a tip that tells of a
+// loss where there is none.
+func (l *Log) saveTip() error {
+	now := tip{segment: l.tail.number, end: l.end}
+	if l.claim != nil {
+		now.claim = l.firstSegment
+	}
+	if l.identityFile != nil { // otherwise form is about to write the identity
+		if now.segment == l.tip.segment && now.claim == l.tip.claim {
+			return nil
+		}
+		if err := l.overwriteIdentity(l.Identity(), now); err != nil {
+			return err
+		}
+	}
+	l.sealedMutex.Lock()
+	defer l.sealedMutex.Unlock()
+	l.tip = now
+	return nil
+}
+
+// openIdentityFile opens the identity of a formed directory for overwriteIdentity.
+func (l *Log) openIdentityFile() (err error) {
+	l.identityFile, err = l.directory.Open(identityFile)
+	return err
+}
+
+// overwriteIdentity writes the identity in place, which needs no free space: a vote must be saved on a full disk too,
+// even if it begins a segment. A crash leaves each copy old or new, and either will do until this has returned.
+func (l *Log) overwriteIdentity(identity Identity, t tip) error {
+	_, err := l.identityFile.WriteAt(encodeIdentity(storedIdentity{Identity: identity, tip: t}), 0)
+	if err == nil {
+		err = l.identityFile.Sync()
+	}
+	if err != nil {
+		return l.noteDiskFull(fmt.Errorf("write identity: %w", err))
+	}
+	l.identity.Store(&identity)
+	return nil
+}
+
+// lostSegment returns the name of a segment whose loss only the tip shows, or "".
+func (r *recovery) lostSegment() string {
+	switch {
+	case r.tip.segment == 0 || len(r.segments) == 0:
+		return ""
+	case r.end().segment.number < r.tip.segment:
+		return segmentName(r.tip.segment)
+	case r.tip.claim != 0 && (r.rewritten == nil || r.rewritten.number < r.tip.claim):
+		return segmentName(r.tip.claim)
+	case r.replay.first == 0 && r.segments[0].number > r.tip.segment: // so neither a record nor the tip gives the end
+		return segmentName(r.tip.segment)
+	}
+	return ""
+}
+
+// takeEndFromTip lets a log that has only terms and votes left end where the tip says, if no snapshot reaches so far.
+// The lost entries or the lost snapshot are then a gap like any other.
+func (r *recovery) takeEndFromTip() {
+	onlyVotes := r.tail != nil && r.replay.first == 0 && r.afterGap.lastRecord == nil
+	if end := r.tip.end; onlyVotes && end.Index > r.newestSnapshot {
+		r.replay.first, r.replay.prevTerm = end.Index+1, end.Term
+	}
+}
