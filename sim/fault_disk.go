@@ -20,11 +20,7 @@ func (n *nemesis) harmDisk(a *attack) bool {
 		}
 		return m.Rot(a.draws) && n.restartRotten(a)
 	case schedule.LostFile:
-		if !m.LoseFiles(a.draws) {
-			return false
-		}
-		n.muteLeader(a)
-		return true
+		return n.loseFiles(a)
 	case schedule.Misdirected:
 		return m.Misdirect(a.draws)
 	case schedule.Wipe:
@@ -75,18 +71,26 @@ func (n *nemesis) rotWhatIsNeeded(a *attack) bool {
 
 // restartWithoutLeader kills a member, which mostly hears no leader when it is back.
 func (n *nemesis) restartWithoutLeader(a *attack) {
-	n.world.TellFault("server %d is killed", a.member.id)
-	a.member.Kill(a.member.BriefDowntime())
-	n.muteLeader(a)
-}
-
-// muteLeader mostly keeps the attacked member from hearing the leader for a while.
-func (n *nemesis) muteLeader(a *attack) {
 	w, m, d := n.world, a.member, a.draws
+	w.TellFault("server %d is killed", m.id)
+	m.Kill(m.BriefDowntime())
 	if leader := w.leader(); leader != nil && (d.Chance(2*draw.Million/3) || w.knobs.aimsRot) {
 		w.TellFault("server %d does not hear server %d, which leads", m.id, leader.id)
-		n.muteMember(a.Fault, leader, 1<<m.place, 4*n.drawOutage(d))
+		n.muteMember(schedule.BitRot, leader, 1<<m.place, 4*n.drawOutage(d))
 	}
+}
+
+// loseFiles takes files away from a member. Nobody hears the leader afterwards, so the member may have to decide whether
+// one that lags is elected.
+func (n *nemesis) loseFiles(a *attack) bool {
+	if !a.member.LoseFiles(a.draws) {
+		return false
+	}
+	if leader := n.world.leader(); leader != nil {
+		n.world.TellFault("nobody hears server %d, which leads", leader.id)
+		n.muteMember(schedule.LostFile, leader, ^uint64(0), 4*n.drawOutage(a.draws))
+	}
+	return true
 }
 
 // destroys lists the faults that destroy durable data.
