@@ -106,6 +106,12 @@ type Config struct {
 	LogAllEvents bool
 	// Metrics, if not nil, collects metrics that are served together with the node's own.
 	Metrics prometheus.Collector
+	// CheckConfiguration and CheckCertificates, if not nil, are the self-checks "configuration" and "certificates"
+	// (docs/operate/status.md), which only the program that reads these files can make. The node calls each every few
+	// seconds in a goroutine of its own, and Stop does not wait for a call. An error is a warning in the status, which
+	// every client can read. CheckConfiguration may pass the settings of the next start and the node to [Check].
+	CheckConfiguration func(*Daemon) error
+	CheckCertificates  func() error
 
 	// Compute, if not nil, is called before the node starts a long computation outside its loop, and the returned done
 	// is called when the computation has finished. A program that limits GOMAXPROCS can use it to raise the limit

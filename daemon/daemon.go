@@ -63,10 +63,6 @@ type Daemon struct {
 	done       chan struct{}
 }
 
-func init() {
-	selfcheck.BoardOf = func(d any) *selfcheck.Board { return d.(*Daemon).checks }
-}
-
 // Start starts a node and returns once it is listening. Use Ready to find out whether the cluster is formed and has a
 // leader.
 //

@@ -20,7 +20,7 @@ import (
 
 func (c *cluster) awaitProblem(id raft.ID, check, text string) {
 	c.t.Helper()
-	await(c.t, func() bool { return strings.Contains(selfcheck.BoardOf(c.Nodes[id]).Detail(check), text) })
+	await(c.t, func() bool { return strings.Contains(c.Nodes[id].Board().Detail(check), text) })
 }
 
 // The steps of LockdDataGone in docs/runbook.md keep a holder's lock, and the order of the tokens.
@@ -56,7 +56,7 @@ func TestTheWayOutOfDeletedDirectories(t *testing.T) {
 			}
 			for id := range c.Configs {
 				if c.Nodes[id] != nil {
-					require.Empty(t, selfcheck.BoardOf(c.Nodes[id]).Problems())
+					require.Empty(t, c.Nodes[id].Board().Problems())
 					c.StopMember(id)
 					c.start(id)
 					c.awaitReady(id)
@@ -124,5 +124,5 @@ func TestAnUnfinishedRecoveryFailsTheCheckOfStorage(t *testing.T) {
 	c := startCluster(t, 1)
 	require.NoError(t, os.Mkdir(filepath.Join(c.Configs[1].Directory, "recovery.unfinished"), 0o700))
 	c.awaitProblem(1, selfcheck.Storage, "recovery.unfinished: move that away")
-	require.Empty(t, selfcheck.BoardOf(c.Nodes[1]).Detail(selfcheck.Data))
+	require.Empty(t, c.Nodes[1].Board().Detail(selfcheck.Data))
 }

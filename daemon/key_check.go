@@ -10,7 +10,9 @@ import (
 	"lockd/internal/product/keycheck"
 	"lockd/internal/product/operation"
 	"lockd/internal/product/selfcheck"
+	"lockd/raft"
 	"lockd/server"
+	"lockd/wire/lockdv1"
 )
 
 // keyCheckPause is the pause between two rounds of a member that lacks keys.
@@ -44,7 +46,10 @@ func (d *Daemon) checkKeys() {
 func (d *Daemon) keyFacts() keycheck.Facts {
 	ctx := context.Background() // each step has its own time limit, and ends when the node closes
 	caughtUp := d.readyApartFromKeys(ctx) == nil
-	peers, err := keycheck.Ask(ctx, d.clients)
+	var peers []keycheck.Peer
+	err := d.clients.AskMembers(ctx, func(id raft.ID, status *lockdv1.StatusResponse, answer *lockdv1.OverviewResponse) {
+		peers = append(peers, keycheck.PeerOf(id, status, answer))
+	})
 	_, keyless := d.gatekeeper.files.Current().Issuers()
 	return keycheck.Facts{
 		Now: time.Now(), Keyless: keyless, Fetching: d.gatekeeper.keys.Expected(keyless),

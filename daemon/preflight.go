@@ -8,23 +8,23 @@ import (
 	"os"
 	"path/filepath"
 
-	"lockd/internal/product/preflight"
 	"lockd/internal/product/safefile"
 	"lockd/wal"
 )
 
-func init() {
-	preflight.Check = func(config, running any) error {
-		c := config.(Config).withDefaults()
-		d, _ := running.(*Daemon)
-		return c.preflight(d)
-	}
-}
-
-// preflight follows the steps of Start. It leaves the faults of a running node's directory to that node's other checks.
-func (c *Config) preflight(running *Daemon) error {
+// Check returns the error that Start would return for config, as far as that is known without changing anything. It
+// does not read the file Config.AccessRules. With Config.Files or Config.PeerListener, it only validates the settings.
+//
+// running is the node that would be restarted with config, or nil if this process has none. With nil, a port or a data
+// directory that is in use is no error, because the member may be running in another process. Otherwise Check also
+// finds ports that others have taken, and leaves the faults of the data directory to the node's own self-checks.
+func Check(config Config, running *Daemon) error {
+	c := config.withDefaults()
 	if err := c.validate(); err != nil {
 		return fmt.Errorf("configuration: %w", err)
+	}
+	if c.Files != nil || c.PeerListener != nil {
+		return nil
 	}
 	var recovered wal.Recovered
 	if running == nil {

@@ -137,7 +137,13 @@ func (d *Daemon) serve(node *server.Server) {
 	d.loops.Go(d.reportMoves)
 	d.watchDirectory()
 	if d.config.PeerDialTLS != nil {
-		go d.checks.Watch(selfcheck.Trust, d.closing, selfcheck.TrustOf(d.peers))
+		go d.checks.Watch(selfcheck.Trust, d.closing, d.peers.TrustCheck())
+	}
+	if check := d.config.CheckConfiguration; check != nil {
+		go d.checks.Watch(selfcheck.Configuration, d.closing, func() error { return check(d) })
+	}
+	if check := d.config.CheckCertificates; check != nil {
+		go d.checks.Watch(selfcheck.Certificates, d.closing, check)
 	}
 
 	if node != nil {

@@ -9,19 +9,20 @@ import (
 	"lockd/wire/lockdv1"
 )
 
-func init() {
-	keycheck.Ask = func(ctx context.Context, c any) ([]keycheck.Peer, error) { return c.(*Clients).askForIssuers(ctx) }
-}
-
-// askForIssuers asks the other members whose JWTs they can verify.
-func (c *Clients) askForIssuers(ctx context.Context) (peers []keycheck.Peer, _ error) {
+// AskMembers asks the other members for their status, and for the issuers whose JWTs they can verify, which are in the
+// field Issuers of an overview. It waits for up to two seconds, and then calls each for every member, in the order of
+// their IDs. An answer that has not arrived is nil. AskMembers fails if this node can't report its own status, which
+// lists the members. ClientsConfig.Peers must not be nil.
+func (c *Clients) AskMembers(
+	ctx context.Context, each func(raft.ID, *lockdv1.StatusResponse, *lockdv1.OverviewResponse),
+) error {
 	ctx = withOrigin(ctx, server.Origin{Identity: keycheck.Identity})
 	own, err := c.Status(ctx, &lockdv1.StatusRequest{})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, part := range c.relay.others.ask(ctx, own) {
-		peers = append(peers, keycheck.PeerOf(raft.ID(part.Member.Id), part.Member.Status, part.Access))
+		each(raft.ID(part.Member.Id), part.Member.Status, part.Access)
 	}
-	return peers, nil
+	return nil
 }

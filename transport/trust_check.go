@@ -11,15 +11,15 @@ import (
 	"time"
 
 	"lockd/internal/product/overview"
-	"lockd/internal/product/selfcheck"
 	"lockd/raft"
 )
 
-func init() {
-	selfcheck.TrustOf = func(peers any) func() error {
-		p := peers.(*Peers)
-		return (&trustCheck{peers: p, config: p.config.DialTLS()}).run
-	}
+// TrustCheck returns a function that finds a half-finished rotation of certificates while the old connections still
+// work. Call it periodically, from one goroutine. When the certificate or the CAs of PeersConfig.DialTLS have changed,
+// it makes a handshake with each connected member, for up to five seconds in all. Its error names the members with
+// which a certificate was refused. DialTLS must not be nil.
+func (p *Peers) TrustCheck() func() error {
+	return (&trustCheck{peers: p, config: p.config.DialTLS()}).run
 }
 
 // trustTimeout bounds one run. Each member gets an equal share, so that one that stalls hides no other.

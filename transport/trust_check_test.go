@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/fixture"
-	"lockd/internal/product/selfcheck"
 	"lockd/transport"
 )
 
@@ -21,7 +20,7 @@ func TestAHalfFinishedChangeOfCAsIsFoundWhileTheLinksStillWork(t *testing.T) {
 		c.TLS = &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return c.DialTLS(), nil }}
 	})
 	await(t, func() bool { return first.connected(2) })
-	check := selfcheck.TrustOf(first.Peers)
+	check := first.TrustCheck()
 	require.NoError(t, check())
 
 	configs[1].Store(old.Config(t, "member", next))

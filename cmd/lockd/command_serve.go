@@ -17,7 +17,6 @@ import (
 	"lockd/internal/product/certificates"
 	"lockd/internal/product/commandline"
 	"lockd/internal/product/processors"
-	"lockd/internal/product/selfcheck"
 	"lockd/lockfsm"
 	"lockd/raft"
 )
@@ -91,7 +90,8 @@ On SIGTERM or SIGINT the member transfers leadership and exits. A second signal 
 			return err
 		}
 		config.Limits.StateBytes = s.memory.keep(1, logger)
-		return serve(config, s.renewals, newNextStart(own, configFile(command, own.environment), s, config))
+		config.CheckConfiguration = newNextStart(own, configFile(command, own.environment), s, config).check
+		return s.serve(config)
 	}
 	return command
 }
@@ -144,7 +144,7 @@ func addHTTPHostsFlag(command *cobra.Command) *[]string {
 		"host `names` to accept when HTTP is served on a loopback address without TLS; other names that contain a dot are refused")
 }
 
-func serve(config daemon.Config, renewals certificateReloaders, next *nextStart) error {
+func (s *serveFlags) serve(config daemon.Config) error {
 	signals, ignore := notifyStops()
 	defer ignore()
 	hangups := notifyHangups()
@@ -158,10 +158,7 @@ func serve(config daemon.Config, renewals certificateReloaders, next *nextStart)
 		config.Logger.Info("this node waits to be added to a cluster", "by",
 			fmt.Sprintf("lockd member add %d=%s --incarnation %016x", config.Member, config.Members[config.Member], node.Incarnation()))
 	}
-	go renewals.follow(hangups, node, config.Logger)
-	checks := selfcheck.BoardOf(node)
-	go checks.Watch(selfcheck.Configuration, node.Done(), func() error { return next.check(node) })
-	go checks.Watch(selfcheck.Certificates, node.Done(), renewals.checkExpiry)
+	go s.renewals.follow(hangups, node, config.Logger)
 	announceStart(config.Logger)
 	defer here.Start()()
 	return untilStopped([]*daemon.Daemon{node}, signals)
@@ -204,7 +201,7 @@ func (s *serveFlags) config(logger *slog.Logger) (daemon.Config, error) {
 	if err := errors.Join(s.securePeers(&c), s.secureClients(&c)); err != nil {
 		return daemon.Config{}, err
 	}
-	c.Metrics = s.renewals
+	c.Metrics, c.CheckCertificates = s.renewals, s.renewals.checkExpiry
 	var errs []error
 	if s.accessRules != "" && s.peerTLS != nil && s.clientTLS != nil {
 		errs = append(errs, separateAuthorities(s.peerTLS, s.clientTLS))

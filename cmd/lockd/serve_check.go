@@ -13,7 +13,6 @@ import (
 	"lockd/daemon"
 	"lockd/internal/product/certificates"
 	"lockd/internal/product/credentials"
-	"lockd/internal/product/preflight"
 )
 
 // runCheck is `lockd serve --check`. Its steps have the order of a start, so that the exit code is the same.
@@ -48,7 +47,7 @@ func (s *serveFlags) runCheck(command *cobra.Command) error {
 
 // checkStart returns the error of a start. running is nil outside the member's process.
 func checkStart(config daemon.Config, running *daemon.Daemon) error {
-	if err := preflight.Check(config, running); err != nil {
+	if err := daemon.Check(config, running); err != nil {
 		return explainStart(&startError{err}, "that flag")
 	}
 	return nil

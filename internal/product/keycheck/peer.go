@@ -1,7 +1,6 @@
 package keycheck
 
 import (
-	"context"
 	"slices"
 
 	"lockd/internal/product/selfcheck"
@@ -12,9 +11,6 @@ import (
 // Identity is the caller of a relayed Overview with which a member asks another for its issuers. No client can have
 // it, because it names no source.
 const Identity = "member"
-
-// Ask asks the other members through a *transport.Clients. Package transport sets it, so that it stays out of its API.
-var Ask func(ctx context.Context, clients any) ([]Peer, error)
 
 // Peer is what another member has answered.
 type Peer struct {

@@ -32,12 +32,6 @@ const (
 	maxDetail = 1000
 )
 
-// BoardOf returns the board of a *daemon.Daemon. Package daemon sets it, so that the board stays out of its API.
-var BoardOf func(daemon any) *Board
-
-// TrustOf returns the check Trust of a *transport.Peers that has DialTLS. Package transport sets it.
-var TrustOf func(peers any) func() error
-
 // Board has the latest result of each check. It is safe for concurrent use, and never waits for a check.
 type Board struct {
 	logger  *slog.Logger
