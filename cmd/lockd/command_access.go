@@ -46,7 +46,7 @@ manage without one. The exit code is 0 if the right is given, and 1 if it is not
 			return usageError("%w", err)
 		}
 		for _, warning := range policy.Warnings {
-			say(command, fmt.Sprintf("warning: access rules %s, %v", *path, warning))
+			warn(command, fmt.Sprintf("access rules %s, %v", *path, warning))
 		}
 		return printer.printAccessAnswer(question.answer(policy.Rules, *path))
 	}

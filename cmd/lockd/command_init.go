@@ -33,7 +33,7 @@ its majority: see lockd recover.`,
 				return err
 			}
 			if last < uint64(*above) {
-				say(command, fmt.Sprintf("warning: --above had no effect, because the cluster existed already; its last token is %d", last))
+				warn(command, fmt.Sprintf("--above had no effect, because the cluster existed already; its last token is %d", last))
 			}
 			return printer.print(initialized{number(last)}, func(table io.Writer) { row(table, "the cluster is formed") })
 		})

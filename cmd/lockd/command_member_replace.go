@@ -144,7 +144,7 @@ func (c memberChange) replace(ctx context.Context, reached *client.Client, r rep
 		now := view.Node.Membership
 		if step.change != nil {
 			if _, known := view.member(r.old); !known && noted == "" {
-				say(c.printer.command, fmt.Sprintf("warning: no member %d belongs to the cluster, so none is removed", r.old))
+				warn(c.printer.command, fmt.Sprintf("no member %d belongs to the cluster, so none is removed", r.old))
 			}
 			if step.note != noted {
 				noted = step.note

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -66,11 +68,13 @@ Without TLS files, a member listens only on loopback addresses, unless --insecur
 
 Certificates, keys, CA certificates and access rules are reloaded when their files change, and immediately on SIGHUP,
 without dropping connections. All other settings are read only at startup. SIGHUP never stops a member, so closing its
-terminal does not either.
+terminal does not either. A new certificate that has lost an advertised host or a needed key usage is used only after a
+restart, or once the old one has expired.
 
 --check reads the settings and the files that they name, changes nothing, and exits with the code that a start would
-have. It also exits with 71 for a certificate that is not valid now, and warns of one that other members may refuse. Run
-it as the member's user. It works beside the running member, so a port or a data directory that is in use is no error.
+have. It also exits with 71 for a certificate that is not valid now, and warns of one that other members or clients may
+refuse. It prints "ok" only if it has no warning. Run it as the member's user. It works beside the running member, so a
+port or a data directory that is in use is no error.
 
 On SIGTERM or SIGINT the member transfers leadership and exits. A second signal makes it exit immediately.`,
 	}
@@ -158,6 +162,9 @@ func (s *serveFlags) serve(config daemon.Config) error {
 		config.Logger.Info("this node waits to be added to a cluster", "by",
 			fmt.Sprintf("lockd member add %d=%s --incarnation %016x", config.Member, config.Members[config.Member], node.Incarnation()))
 	}
+	if s.clientTLS != nil { // a member that listens at a name advertises the IP address that it has bound
+		s.clientTLS.Require(s.advertisedHosts(node.ClientAddress(), node.HTTPAddress()))
+	}
 	go s.renewals.follow(hangups, node, config.Logger)
 	announceStart(config.Logger)
 	defer here.Start()()
@@ -201,7 +208,7 @@ func (s *serveFlags) config(logger *slog.Logger) (daemon.Config, error) {
 	if err := errors.Join(s.securePeers(&c), s.secureClients(&c)); err != nil {
 		return daemon.Config{}, err
 	}
-	c.Metrics, c.CheckCertificates = s.renewals, s.renewals.checkExpiry
+	c.Metrics, c.CheckCertificates = s.renewals, s.renewals.selfCheck
 	var errs []error
 	if s.accessRules != "" && s.peerTLS != nil && s.clientTLS != nil {
 		errs = append(errs, separateAuthorities(s.peerTLS, s.clientTLS))
@@ -257,6 +264,7 @@ func (s *serveFlags) securePeers(c *daemon.Config) error {
 	if err != nil {
 		return err
 	}
+	files.Require(hostsOf(c.Members[c.Member]), x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth)
 	c.PeerTLS, c.PeerDialTLS = files.Server(), files.Current
 	s.peerTLS = files
 	return nil
@@ -277,10 +285,26 @@ func (s *serveFlags) secureClients(c *daemon.Config) error {
 	if err != nil {
 		return err
 	}
+	files.Require(s.advertisedHosts(c.ClientAddress, c.HTTPAddress), x509.ExtKeyUsageServerAuth)
 	c.ClientTLS = files.Server()
 	c.HTTPTLS = c.ClientTLS
 	s.clientTLS = files
 	return nil
+}
+
+// advertisedHosts returns the hosts that clients are given, if the member listens at these addresses.
+func (s *serveFlags) advertisedHosts(grpc, http string) []string {
+	return hostsOf(cmp.Or(s.advertise, grpc), cmp.Or(s.advertiseHTTP, http))
+}
+
+// hostsOf leaves out empty and wildcard addresses, which nobody dials.
+func hostsOf(addresses ...string) (hosts []string) {
+	for _, address := range addresses {
+		if host, _, _ := net.SplitHostPort(address); !isWildcard(host) {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
 }
 
 // listener is one of the addresses that a node listens on.

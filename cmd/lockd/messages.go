@@ -11,6 +11,14 @@ import (
 	"lockd/internal/product/logqueue"
 )
 
+// warn says a warning, and notes that for hasWarned.
+func warn(command *cobra.Command, text string) {
+	command.Annotations = map[string]string{"warned": "yes"}
+	say(command, "warning: "+text)
+}
+
+func hasWarned(command *cobra.Command) bool { return command.Annotations["warned"] != "" }
+
 // say writes a warning or an error to standard error. A command that runs a member waits for at most logTimeout:
 // the reader of its log must keep it neither from starting nor from exiting with its code.
 func say(command *cobra.Command, text string) {

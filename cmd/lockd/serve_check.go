@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -32,16 +33,20 @@ func (s *serveFlags) runCheck(command *cobra.Command) error {
 	if err := s.renewals.check(certificates.Use.Valid); err != nil {
 		return err
 	}
-	for _, doubt := range []error{s.verifyAsPeer(config), s.renewals.checkExpiry()} {
+	for _, doubt := range []error{s.verifyAsPeer(config), s.verifyAsClient(), s.renewals.selfCheck()} {
 		if doubt != nil {
-			say(command, "warning: "+doubt.Error())
+			warn(command, doubt.Error())
 		}
+	}
+	verdict := "ok: "
+	if hasWarned(command) {
+		verdict = "despite the warnings, "
 	}
 	data := "its data in " + s.data
 	if !exists(filepath.Join(s.data, "identity")) { // a new file system has lost+found
 		data = "the empty data directory " + s.data + "; if it has run before, see LockdDataGone in the runbook first"
 	}
-	_, err = fmt.Fprintf(command.OutOrStdout(), "ok: member %d would start with %s\n", s.id, data)
+	_, err = fmt.Fprintf(command.OutOrStdout(), "%smember %d would start with %s\n", verdict, s.id, data)
 	return err
 }
 
@@ -53,8 +58,7 @@ func checkStart(config daemon.Config, running *daemon.Daemon) error {
 	return nil
 }
 
-// verifyAsPeer returns only a doubt, because the other members may have other CAs and addresses than this one. There is
-// no such check for clients: only they know their CAs, and the name of a proxy that they may dial.
+// verifyAsPeer returns only a doubt, because the other members may have other CAs and addresses than this one.
 func (s *serveFlags) verifyAsPeer(config daemon.Config) error {
 	if s.peerTLS == nil {
 		return nil
@@ -69,12 +73,31 @@ func (s *serveFlags) verifyAsPeer(config daemon.Config) error {
 	return nil
 }
 
-// checkExpiry is the self-check of the certificates in use.
-func (r certificateReloaders) checkExpiry() error {
-	if err := r.check(certificates.Use.Fresh); err != nil {
-		return fmt.Errorf("%s: renew the certificates", oneLine(err))
+// verifyAsClient returns only a doubt, because a proxy at the advertised address may have a certificate of its own.
+// Only the clients know their CAs.
+func (s *serveFlags) verifyAsClient() error {
+	if s.clientTLS == nil || s.clientTLS.Lacks() == "" {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("--client-cert %s lacks %s, so clients may refuse it: issue it again, or check --advertise and "+
+		"--advertise-http", s.clientFiles.Certificate, s.clientTLS.Lacks())
+}
+
+// selfCheck reports renewals that were refused, and certificates in use that need a renewal.
+func (r certificateReloaders) selfCheck() error {
+	var problems []string
+	for _, use := range r.uses() {
+		if use.Refusal != nil {
+			problems = append(problems, use.Setting+": "+use.Refusal.Error())
+		}
+	}
+	if err := r.check(certificates.Use.Fresh); err != nil {
+		problems = append(problems, oneLine(err)+": renew the certificates")
+	}
+	if len(problems) == 0 {
+		return nil
+	}
+	return errors.New(strings.Join(problems, "; "))
 }
 
 func (r certificateReloaders) check(test func(certificates.Use, time.Time) error) error {

@@ -138,7 +138,27 @@ func TestCheckRefusesAnExpiredCertificateAndWarnsOfADoubtfulOne(t *testing.T) {
 			require.Zero(t, got.code, text)
 		}
 		require.Contains(t, got.errors, text)
+		require.NotContains(t, got.out, "ok:")
 	}
+}
+
+func TestCheckSaysOKOnlyWithoutAWarning(t *testing.T) {
+	m := newMemberFiles(t)
+	require.Contains(t, lockd(nil, m.arguments("--check")...).out, "ok: member 1 would start")
+	got := lockd([]string{"LOCKD_LISEN=x"}, m.arguments("--check")...)
+	require.Contains(t, got.errors, "warning: ")
+	require.Contains(t, got.out, "despite the warnings, member 1 would start")
+}
+
+func TestOnlyCheckDoubtsACertificateThatLacksTheHostOfAProxy(t *testing.T) {
+	m := newMemberFiles(t)
+	m.set("client-cert: $CONFIG_DIR/cert.pem", "client-key: $CONFIG_DIR/key.pem", "advertise: proxy.invalid:443")
+	next, _ := m.start()
+	require.NoError(t, next.loaded.config.CheckCertificates())
+	got := lockd(nil, m.arguments("--check")...)
+	require.Zero(t, got.code)
+	require.Contains(t, got.errors, "cert.pem lacks the host proxy.invalid, so clients may refuse it")
+	require.NotContains(t, got.out, "ok:")
 }
 
 func TestCheckCreatesNothingAndOnlyMentionsANearExpiry(t *testing.T) {

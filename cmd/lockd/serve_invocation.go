@@ -63,7 +63,7 @@ func checkProcess(command *cobra.Command, pid int, environment []string) error {
 	arguments, argumentsErr := readStrings(directory + "cmdline")
 	variables, variablesErr := readStrings(directory + "environ")
 	skip := func(cause error) error {
-		say(command, fmt.Sprintf("warning: the configuration of process %d is not checked: %v", pid, cause))
+		warn(command, fmt.Sprintf("the configuration of process %d is not checked: %v", pid, cause))
 		return nil
 	}
 	if err := cmp.Or(argumentsErr, variablesErr, os.Chdir(directory+"cwd")); err != nil {

@@ -103,7 +103,7 @@ func (n *nextStart) find(node *daemon.Daemon) (int, error) {
 // checkCertificates finds certificates with which the member would start, and not serve.
 func (n *nextStart) checkCertificates(next loadedSettings) error {
 	if n.running.renewals.check(certificates.Use.Valid) != nil {
-		return nil // checkExpiry reports that
+		return nil // selfCheck reports that
 	}
 	if err := next.flags.renewals.check(certificates.Use.Valid); err != nil || !n.acceptsItself {
 		return err

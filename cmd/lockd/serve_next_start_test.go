@@ -99,7 +99,7 @@ func TestValidChangesPassBothChecks(t *testing.T) {
 		"the same directory": withSettings("data: $CONFIG_DIR/./data/"),
 		"a free port":        withSettings("http-listen: " + freeAddresses(t, 1)[0]),
 		"a wildcard":         func(m *memberFiles) { m.set("peers: " + strings.Replace(m.settings["peers"], "127.0.0.1", "", 1)) },
-		"a proxy":            withSettings("client-cert: $CONFIG_DIR/cert.pem", "client-key: $CONFIG_DIR/key.pem", "advertise: proxy.invalid:443"),
+		"TLS for clients":    withSettings("client-cert: $CONFIG_DIR/cert.pem", "client-key: $CONFIG_DIR/key.pem"),
 		"a new CA": func(m *memberFiles) {
 			next := fixture.NewAuthority(t, "next")
 			m.write("ca.pem", string(m.authority.PEM)+string(next.PEM))

@@ -51,7 +51,7 @@ func applySettings(command *cobra.Command, environment []string) error {
 	}
 	err = s.setAll(command.Flags())
 	if quiet, err := command.Flags().GetBool(quietSetting); (err != nil || !quiet) && len(warnings) > 0 {
-		say(command, "warning: "+strings.Join(warnings, "; "))
+		warn(command, strings.Join(warnings, "; "))
 	}
 	return err
 }

@@ -15,6 +15,7 @@ type credential struct {
 	apply           func(*tls.Config)
 	subject         string
 	begins, expires time.Time
+	leaf            *x509.Certificate // nil for CA certificates
 	authorities     []*x509.Certificate
 }
 
@@ -30,7 +31,7 @@ func parsePair(texts [][]byte) (credential, error) {
 	}
 	return credential{
 		apply:   func(config *tls.Config) { config.Certificates = []tls.Certificate{pair} },
-		subject: pair.Leaf.Subject.String(), begins: pair.Leaf.NotBefore, expires: pair.Leaf.NotAfter,
+		subject: pair.Leaf.Subject.String(), begins: pair.Leaf.NotBefore, expires: pair.Leaf.NotAfter, leaf: pair.Leaf,
 	}, nil
 }
 

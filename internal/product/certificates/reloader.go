@@ -48,6 +48,7 @@ type Use struct {
 	Expires  time.Time
 	Lifetime time.Duration
 	Failures uint64 // how often new files could not be used
+	Refusal  error  // why a renewal that lacks a required host or usage is not in use, or nil
 
 	begins time.Time
 }
@@ -145,7 +146,7 @@ func (r *Reloader) publish() {
 		next.authorities = append(next.authorities, s.used.authorities...)
 		next.uses = append(next.uses, Use{
 			Setting: s.settings[0], Expires: s.used.expires, Lifetime: s.used.expires.Sub(s.used.begins), Failures: s.failures,
-			begins: s.used.firstValid(),
+			Refusal: s.refusal, begins: s.used.firstValid(),
 		})
 	}
 	r.current.Store(next)

@@ -28,11 +28,13 @@ type source struct {
 	settings, paths  []string
 	parse            func(texts [][]byte) (credential, error)
 	checkAuthorities func([]*x509.Certificate) error // may be nil
+	needs            needs
 
 	used         credential
 	fingerprints []fingerprint // of the files in use
 	found        []fingerprint // at the last poll, if the files had changed
 	polls        int           // in a row with that result
+	refusal      error         // why the needs keep the present files out of use
 	failures     uint64
 	warned       time.Time // last warning that the certificate in use expires
 }
@@ -68,7 +70,7 @@ func (s *source) read() ([][]byte, []fingerprint, error) {
 func (s *source) poll(now time.Time, demanded bool) (renewed bool, err error) {
 	texts, prints, err := s.read()
 	if slices.Equal(prints, s.fingerprints) {
-		s.found, s.polls = nil, 0
+		s.found, s.polls, s.refusal = nil, 0, nil
 		return false, nil
 	}
 	if !slices.Equal(prints, s.found) {
@@ -78,18 +80,12 @@ func (s *source) poll(now time.Time, demanded bool) (renewed bool, err error) {
 	if s.polls < settledPolls && !demanded {
 		return false, nil
 	}
-	next := credential{}
+	s.refusal = nil
 	if err == nil {
-		next, err = s.parse(texts)
+		err = s.renew(texts, now)
 	}
 	if err == nil {
-		err = next.replaces(s.used, now)
-	}
-	if err == nil && s.checkAuthorities != nil {
-		err = s.checkAuthorities(next.authorities)
-	}
-	if err == nil {
-		s.used, s.fingerprints, s.found, s.polls, s.warned = next, prints, nil, 0, time.Time{}
+		s.fingerprints, s.found, s.polls, s.warned = prints, nil, 0, time.Time{}
 		return true, nil
 	}
 	if !demanded && s.polls != s.pollsUntilError(prints, err) {
@@ -99,11 +95,31 @@ func (s *source) poll(now time.Time, demanded bool) (renewed bool, err error) {
 	return false, s.explain(err)
 }
 
+// renew puts new files into use, or returns why they would be worse. Each poll tries again, so a certificate that lacks
+// a need is taken once the old one has expired.
+func (s *source) renew(texts [][]byte, now time.Time) error {
+	next, err := s.parse(texts)
+	if err == nil {
+		err = next.replaces(s.used, now)
+	}
+	if err == nil && s.checkAuthorities != nil {
+		err = s.checkAuthorities(next.authorities)
+	}
+	if err == nil && next.leaf != nil && s.used.validAt(now) {
+		s.refusal = s.needs.checkRenewal(s.used.leaf, next.leaf)
+		err = s.refusal
+	}
+	if err == nil {
+		s.used = next
+	}
+	return err
+}
+
 // pollsUntilError is the number of polls after which an error is reported. A missing file, or a certificate whose key
-// is still the old one, means that a renewal is under way.
+// is still the old one and does not match, means that a renewal is under way.
 func (s *source) pollsUntilError(prints []fingerprint, err error) int {
 	for i := range prints {
-		if prints[i] == s.fingerprints[i] || errors.Is(err, fs.ErrNotExist) {
+		if prints[i] == s.fingerprints[i] && s.refusal == nil || errors.Is(err, fs.ErrNotExist) {
 			return renewalPolls
 		}
 	}

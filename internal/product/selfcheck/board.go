@@ -17,7 +17,7 @@ const (
 	Storage       = "storage"       // the next start can use the data directory
 	Configuration = "configuration" // the next start accepts the settings, and the files that they name
 	Trust         = "trust"         // it and the other members accept each other's present certificates
-	Certificates  = "certificates"  // its certificates are valid, and not about to expire
+	Certificates  = "certificates"  // its certificates are valid and not about to expire, and no renewal is refused
 )
 
 // All has the checks, the most urgent first.
