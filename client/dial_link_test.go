@@ -20,7 +20,8 @@ import (
 	"lockd/lockfsm"
 )
 
-const hanging = time.Hour
+// Lookups that take these times never answer, or say "no such host" at once.
+const hanging, noSuchHost = time.Hour, time.Duration(-1)
 
 // namedClient reaches the members of a cluster as lock1.example:1 and so on, in virtual time.
 type namedClient struct {
@@ -50,6 +51,9 @@ func newNamedClient(t *testing.T, c *cluster, lookupTakes time.Duration) *namedC
 }
 
 func lookUpAfter(ctx context.Context, takes time.Duration) ([]string, error) {
+	if takes == noSuchHost {
+		return nil, &net.DNSError{Err: "no such host", IsNotFound: true}
+	}
 	select {
 	case <-time.After(takes):
 		return []string{"127.0.0.1"}, nil
@@ -123,6 +127,28 @@ func TestAClientReachesAMemberThatItHasNeverUsedWhileLookupsHang(t *testing.T) {
 			require.NoError(t, kindsOfCalls[kind](timeLimit(t, time.Second), n.Client), kind)
 		})
 	}
+}
+
+func TestAfterNoSuchHostAClientUsesTheLastAddressesOnlyForItsOwnCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, other := newCluster(t, 2), newCluster(t, 1)
+		n := newNamedClient(t, c, 0)
+		held := open(t, n.Client).Mutex("film")
+		require.NoError(t, held.Lock(within(t)))
+		synctest.Wait()
+		n.lookupTakes.Store(int64(noSuchHost))
+		c.members[0].stop()
+		c.lead(1)
+		<-time.After(5 * time.Minute)
+		require.True(t, held.Held())
+
+		n.reaches.Store(other)
+		c.members[1].stop()
+		for kind, call := range kindsOfCalls {
+			require.Error(t, call(timeLimit(t, time.Second), n.Client), kind)
+		}
+		require.Zero(t, count[lockfsm.Command](other))
+	})
 }
 
 func TestAnotherClusterAtARememberedAddressGetsNoCall(t *testing.T) {

@@ -38,9 +38,10 @@ func (l *link) tryAddresses() (connected bool, err error) {
 }
 
 // withoutAddresses removes the addresses from a network error. The local port differs each time, so the same failure
-// would be logged again.
+// would be logged again. An error that includes a failed lookup has no local port, and stays whole.
 func withoutAddresses(err error) error {
-	if network, is := errors.AsType[*net.OpError](err); is && network.Addr != nil {
+	_, unresolved := errors.AsType[*net.DNSError](err)
+	if network, is := errors.AsType[*net.OpError](err); is && network.Addr != nil && !unresolved {
 		return network.Err
 	}
 	return err

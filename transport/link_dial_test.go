@@ -19,7 +19,7 @@ import (
 type namedPair struct {
 	dialler, dialled *member
 	cluster          [2]atomic.Uint32 // of each member; zero: none
-	hangs            atomic.Bool      // lookups do
+	hangs, unknown   atomic.Bool      // lookups hang, or say "no such host"
 	believed         atomic.Int32     // hellos and refusals of member 2
 }
 
@@ -39,6 +39,9 @@ func newNamedPair(t *testing.T, cluster uint32, firstName string) *namedPair {
 	})
 	p.dialler, p.dialled = all[0], all[1]
 	p.dialler.SetLookup(func(ctx context.Context, name string) ([]string, error) {
+		if p.unknown.Load() {
+			return nil, &net.DNSError{Name: name, Err: "no such host", IsNotFound: true}
+		}
 		if p.hangs.Load() || name != "two.example" {
 			<-ctx.Done()
 		}
@@ -62,10 +65,20 @@ func (p *namedPair) redialWithoutLookups(t *testing.T, trouble string) {
 	await(t, func() bool { return strings.Contains(p.dialler.Statistics()[0].Trouble, trouble) })
 }
 
-func TestAMemberRedialsTheLastAddressWhileLookupsHang(t *testing.T) {
+func TestAMemberRedialsTheLastAddressWhileLookupsFail(t *testing.T) {
+	for _, unknown := range []bool{false, true} {
+		p := newNamedPair(t, 1, "two.example")
+		p.unknown.Store(unknown)
+		p.redialWithoutLookups(t, "")
+		await(t, func() bool { return p.believed.Load() > 0 && p.dialler.connected(2) })
+	}
+}
+
+func TestAFailedLookupIsReportedIfTheLastAddressFailsToo(t *testing.T) {
 	p := newNamedPair(t, 1, "two.example")
-	p.redialWithoutLookups(t, "")
-	await(t, func() bool { return p.believed.Load() > 0 && p.dialler.connected(2) })
+	p.unknown.Store(true)
+	require.NoError(t, p.dialled.Close())
+	await(t, func() bool { return strings.Contains(p.dialler.Statistics()[0].Trouble, "no such host; dial tcp") })
 }
 
 func TestAHangingLookupHoldsUpNoOtherAddressOfAMember(t *testing.T) {
@@ -74,13 +87,16 @@ func TestAHangingLookupHoldsUpNoOtherAddressOfAMember(t *testing.T) {
 }
 
 func TestAnotherClusterAtTheLastAddressIsNotBelieved(t *testing.T) {
-	p := newNamedPair(t, 1, "two.example")
-	p.cluster[1].Store(2)
-	p.dialled.mutex.Lock()
-	p.dialled.verdict = errors.New("member 1 was removed")
-	p.dialled.mutex.Unlock()
-	p.redialWithoutLookups(t, "is not of the same cluster")
-	require.Zero(t, p.believed.Load())
+	for _, unknown := range []bool{false, true} {
+		p := newNamedPair(t, 1, "two.example")
+		p.unknown.Store(unknown)
+		p.cluster[1].Store(2)
+		p.dialled.mutex.Lock()
+		p.dialled.verdict = errors.New("member 1 was removed")
+		p.dialled.mutex.Unlock()
+		p.redialWithoutLookups(t, "is not of the same cluster")
+		require.Zero(t, p.believed.Load())
+	}
 }
 
 func TestAMemberWithoutAClusterUsesNoLastAddress(t *testing.T) {

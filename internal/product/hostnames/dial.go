@@ -43,9 +43,7 @@ type Dialer struct {
 
 // NewDialer returns a dialer whose work in the background stops when lifetime ends.
 func NewDialer(lifetime context.Context, connect Connect) *Dialer {
-	d := &Dialer{connect: connect, lifetime: lifetime, hosts: map[string]*host{}}
-	d.Lookup = d.resolve
-	return d
+	return &Dialer{Lookup: net.DefaultResolver.LookupHost, connect: connect, lifetime: lifetime, hosts: map[string]*host{}}
 }
 
 var errReplaced = errors.New("the name has other addresses now")
@@ -73,9 +71,19 @@ func (d *Dialer) Dial(ctx context.Context, address string, confirm Confirm) (_ n
 			return d.connectInTime(ctx, h, net.JoinHostPort(ip, port))
 		})
 		if err != errReplaced {
-			return connection, remembered, err
+			return connection, remembered, d.withLookupFailure(h, err)
 		}
 	}
+}
+
+// withLookupFailure adds to the error of a dial why the name has no newer address, which may be what has to be fixed.
+func (d *Dialer) withLookupFailure(h *host, err error) error {
+	if err == nil {
+		return nil
+	}
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	return joinErrors(h.failure, err)
 }
 
 // outcome is the result of connecting to one address.

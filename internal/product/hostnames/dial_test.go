@@ -140,7 +140,9 @@ func TestTheLastAddressIsUsedOnlyIfItCanBeConfirmed(t *testing.T) {
 		{reply{after: never}, Later, "remembered 10.0.0.1 after 50ms"},
 		{reply{err: errTemporary}, Later, "remembered 10.0.0.1 after 0s"},
 		{reply{err: errTemporary}, nil, "lookup lock.example: server misbehaving after 0s"},
-		{reply{err: errNoName}, Later, "lookup lock.example: no such host after 0s"},
+		{reply{err: errNoName}, Later, "remembered 10.0.0.1 after 0s"},
+		{reply{err: errNoName}, nil, "lookup lock.example: no such host after 0s"},
+		{reply{err: errNoName}, foreign, "lookup lock.example: no such host; the lookup of lock.example has not succeeded, and at its last address 10.0.0.1:1: it is foreign after 0s"},
 		{reply{after: never}, nil, "lookup lock.example: no answer from the name servers yet after 500ms"},
 		{reply{after: never}, foreign, "the lookup of lock.example has not succeeded, and at its last address 10.0.0.1:1: it is foreign after 50ms"},
 	} {
@@ -151,6 +153,17 @@ func TestTheLastAddressIsUsedOnlyIfItCanBeConfirmed(t *testing.T) {
 			require.Equal(w, c.want, w.dial(address, c.confirm))
 		})
 	}
+}
+
+func TestANameThatReturnsWithAnotherAddressIsFollowed(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.dial(address, Later)
+		w.reply.Store(&reply{err: errNoName})
+		w.distance.Store(oldIP, time.Duration(refused))
+		require.Equal(w, "lookup lock.example: no such host; refused after 0s", w.dial(address, Later))
+		w.reply.Store(&reply{ip: newIP})
+		require.Equal(w, newIP+" after 0s", w.dial(address, Later))
+	})
 }
 
 func TestTheAnswerOfASlowLookupAges(t *testing.T) {

@@ -26,7 +26,7 @@ const (
 type host struct {
 	name    string
 	used    time.Time
-	answer  *answer // the latest definite one; never nil
+	answer  *answer // of the latest lookup that succeeded; never nil
 	failure error   // of the latest lookup, or nil
 	pending *lookup // or nil
 
@@ -34,8 +34,7 @@ type host struct {
 	stopMeasuring context.CancelFunc // nil: no attempt to connect runs past its limit
 }
 
-// answer is what the name servers have said about a name. It has no addresses if the name does not exist, or before the
-// first answer.
+// answer is what the name servers have said about a name. It has no addresses until a lookup succeeds.
 type answer struct {
 	addresses  []string // sorted
 	freshUntil time.Time
@@ -110,8 +109,8 @@ func (h *host) finishLookup(addresses []string, err error) {
 	slow := time.Since(h.pending.began) >= briefWait
 	close(h.pending.done)
 	h.pending, h.failure = nil, err
-	if err != nil && !isNotFound(err) {
-		return
+	if err != nil {
+		return // "no such host" may be a mistake of the name servers, too
 	}
 	next := &answer{addresses: addresses, replaced: h.answer.replaced}
 	if slow {
