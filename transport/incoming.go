@@ -42,7 +42,6 @@ func (p *Peers) acceptPeers(handshakes *connlimit.Pool) {
 // which they were accepted. A connection for relayed calls is passed on to the gRPC server. The connection has
 // its slot only until the handshake ends, so that no member is evicted.
 func (p *Peers) serveIncoming(connection net.Conn, slot *connlimit.Slot, arrival uint64) {
-	setAckTimeout(connection, p.config.Patience)
 	connection = socket.Raw(connection)
 	if p.config.TLS != nil {
 		connection = tls.Server(connection, p.config.TLS)

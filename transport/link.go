@@ -1,13 +1,13 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -24,7 +24,6 @@ const (
 
 	batchBytes    = 512 << 10 // bytes that are written at once, even if more is queued
 	maxKeptBuffer = 1 << 20   // bytes of buffer that are kept for the next batch
-	maxWrite      = 64 << 10  // bytes for which one write deadline holds
 
 	minRedialPause = 10 * time.Millisecond
 	maxRedialPause = time.Second
@@ -39,12 +38,12 @@ type link struct {
 	wake    chan struct{} // the queue is not empty
 	redial  chan struct{} // dial at once: the member has just connected to this one
 	silence silence
+	current *outgoingConnection // nil: none. Only run uses it
 
 	mutex      sync.Mutex
 	address    string // the member's configured address
 	found      string // where it was reached last; empty if not since the address was set
-	dialled    string // the last address that was tried; before the first attempt, the configured one
-	connected  bool
+	connected  bool   // there is a connection, which may be silent
 	queue      []raft.Envelope
 	queued     int  // bytes
 	overflowed bool // messages were dropped since the last call of Lost
@@ -54,18 +53,10 @@ type link struct {
 // outgoingConnection is a connection on which this member sends.
 type outgoingConnection struct {
 	net.Conn
-	writeTimeout time.Duration   // how long a write may make no progress
-	supports     lockfsm.Version // the latest version that the member can read, from its hello
-	deadline     time.Time       // of writes
-}
-
-// extendDeadline gives the next write its timeout, or nearly all of it, so that few writes have to change a timer.
-func (c *outgoingConnection) extendDeadline() error {
-	if time.Until(c.deadline) > c.writeTimeout/16*15 {
-		return nil
-	}
-	c.deadline = time.Now().Add(c.writeTimeout)
-	return c.SetWriteDeadline(c.deadline)
+	supports lockfsm.Version // the latest version that the member can read, from its hello
+	open     context.Context // its cause says why the connection has ended
+	end      context.CancelCauseFunc
+	writing  sync.WaitGroup
 }
 
 // abort closes the connection without the closing alert of TLS, which would wait for seconds if the socket is full.
@@ -79,7 +70,7 @@ func (c *outgoingConnection) abort() {
 
 func newLink(peers *Peers, member raft.ID, address string) *link {
 	l := &link{
-		peers: peers, member: member, address: address, dialled: address,
+		peers: peers, member: member, address: address,
 		wake: make(chan struct{}, 1), redial: make(chan struct{}, 1),
 	}
 	l.running, l.hangUp = context.WithCancel(peers.dialling)
@@ -142,15 +133,22 @@ func signal(c chan struct{}) {
 
 // run keeps the member connected until the link is closed.
 func (l *link) run() {
+	defer l.disconnect()
 	pause := minRedialPause
 	for {
 		began := time.Now()
-		connected, err := l.tryAddresses()
-		l.peers.logState(l.member, "outgoing", err)
-		l.recordError(err)
-		if connected && time.Since(began) > maxRedialPause {
-			pause = minRedialPause
+		err := l.ensureConnected()
+		if err == nil {
+			l.report(nil)
+			err = l.watch()
+			if time.Since(began) > maxRedialPause {
+				pause = minRedialPause
+			}
 		}
+		if l.running.Err() != nil {
+			return
+		}
+		l.report(err)
 		timer := time.NewTimer(pause/2 + rand.N(pause))
 		select {
 		case <-l.running.Done():
@@ -184,58 +182,77 @@ func (l *link) setAddress(address string) bool {
 	return true
 }
 
-// dialledAddress is the last address that was tried. While the link is connected, the member is there.
-func (l *link) dialledAddress() string {
+// likelyAddress returns where the member was reached last, or else its configured address.
+func (l *link) likelyAddress() string {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	return l.dialled
+	return cmp.Or(l.found, l.address)
 }
 
-// connect dials the member, sends on the connection until it ends, and returns why it ended.
-func (l *link) connect() (connected bool, err error) {
-	connection, writeTimeout, err := l.dial(l.running)
-	switch {
-	case l.running.Err() != nil:
-		if err == nil {
-			_ = connection.Close() // the link was closed in the meantime
-		}
-		return false, net.ErrClosed
-	case err != nil:
-		return false, err
+// ensureConnected dials the member, unless the present connection was silent and works again.
+func (l *link) ensureConnected() error {
+	if l.statistics().Connected {
+		return nil
 	}
-	defer l.peers.closeTracked(connection)
-	defer context.AfterFunc(l.running, func() { _ = connection.Close() })() // its reader and writer return
-	introductions, ok := l.peers.track(connection)
-	if !ok {
-		return false, net.ErrClosed
-	}
-	other, err := l.handshake(connection, l.peers.config.Hello(l.member))
+	return l.tryAddresses()
+}
+
+// connect dials the member at an address. Only a complete handshake replaces the present connection, and it has to,
+// because the member closes that one then.
+func (l *link) connect(address string) error {
+	connection, err := l.dial(l.running, address)
 	if err != nil {
-		return false, err
+		return err
 	}
-	if !l.peers.isCurrent(introductions) {
-		return false, net.ErrClosed
+	to := &outgoingConnection{Conn: connection}
+	to.open, to.end = context.WithCancelCause(l.running)
+	context.AfterFunc(to.open, to.abort) // its reader and writer return
+	if err := l.introduce(to, address); err != nil {
+		l.peers.closeTracked(connection)
+		to.end(err)
+		return err
 	}
-	l.peers.logState(l.member, "outgoing", nil)
-	l.setConnected(true)
+	l.disconnect()
+	l.current = to
+	l.silence.reset()
+	l.setConnected(address)
+	to.writing.Go(func() { l.send(to) })
 	if l.peers.config.Reached != nil {
-		l.peers.config.Reached(l.member, l.dialledAddress())
+		l.peers.config.Reached(l.member, address)
 	}
-	began := time.Now()
-	err = l.send(&outgoingConnection{Conn: connection, writeTimeout: writeTimeout, supports: other.Supports})
-	l.silence.noteEnd(err, time.Since(began))
-	l.setConnected(false)
-	l.peers.config.Lost(l.member)
-	return true, err
+	return nil
+}
+
+// introduce runs the handshake of a new connection. It fails if this member's hello has changed in the meantime.
+func (l *link) introduce(to *outgoingConnection, address string) error {
+	introductions, ok := l.peers.track(to.Conn)
+	if !ok {
+		return net.ErrClosed
+	}
+	other, err := l.handshake(to.Conn, address, l.peers.config.Hello(l.member))
+	if err == nil && !l.peers.isCurrent(introductions) {
+		return net.ErrClosed
+	}
+	to.supports = other.Supports
+	return err
+}
+
+// disconnect ends the present connection, if there is one, and waits for its writer.
+func (l *link) disconnect() {
+	if to := l.current; to != nil {
+		to.end(net.ErrClosed)
+		to.writing.Wait()
+		l.current = nil
+	}
 }
 
 // handshake introduces this member, and returns the other one's hello.
-func (l *link) handshake(connection net.Conn, own wire.Hello) (wire.Hello, error) {
+func (l *link) handshake(connection net.Conn, address string, own wire.Hello) (wire.Hello, error) {
 	config := &l.peers.config
 	g := handshake{connection: connection, frames: wire.NewFrameReader(connection), patience: config.Patience}
 	g.judge = func(other wire.Hello) error {
 		if other.From != l.member {
-			return fmt.Errorf("member %d answers at %s, where member %d should", other.From, l.dialledAddress(), l.member)
+			return fmt.Errorf("member %d answers at %s, where member %d should", other.From, address, l.member)
 		}
 		if err := confirmAddress(connection, own, other); err != nil {
 			return err
@@ -255,32 +272,24 @@ func (l *link) handshake(connection net.Conn, own wire.Hello) (wire.Hello, error
 	return other, connection.SetDeadline(time.Time{})
 }
 
-// send writes queued messages until the connection ends.
-func (l *link) send(to *outgoingConnection) error {
-	l.silence.unanswered.Store(0)
-	ended, watching := make(chan error, 1), sync.WaitGroup{}
-	watching.Go(func() {
-		ended <- l.watch(to)
-		to.abort() // a write that is blocked returns
-	})
-	defer watching.Wait()
-	defer to.abort()
+// send writes queued messages until the connection ends. A write has no deadline: if it blocks, Pings get no answer.
+func (l *link) send(to *outgoingConnection) {
 	var batch []raft.Envelope
 	var b buffers
-	for {
+	for to.open.Err() == nil {
 		select {
-		case err := <-ended:
-			return err
+		case <-to.open.Done():
 		case <-l.wake:
+			batch = l.take(batch)
+			if err := l.writeBatch(to, batch, &b); err != nil {
+				to.end(err)
+			}
+			clear(batch)
 		}
-		batch = l.take(batch)
-		if err := l.writeBatch(to, batch, &b); errors.Is(err, net.ErrClosed) {
-			return <-ended
-		} else if err != nil {
-			return err
-		}
-		clear(batch)
 	}
+	l.peers.untrack(to.Conn)
+	l.setConnected("")
+	l.peers.config.Lost(l.member)
 }
 
 // buffers are used to encode messages, and kept for the next ones.
@@ -310,16 +319,9 @@ func (l *link) writeBatch(to *outgoingConnection, batch []raft.Envelope, b *buff
 	return nil
 }
 
-// write fails if the member takes nothing for writeTimeout. Slow progress, over a thin link, may take as long as it
-// needs.
 func (l *link) write(to *outgoingConnection, frames []byte, messages int) error {
-	for piece := range slices.Chunk(frames, maxWrite) {
-		if err := to.extendDeadline(); err != nil {
-			return err
-		}
-		if _, err := to.Write(piece); err != nil {
-			return err
-		}
+	if _, err := to.Write(frames); err != nil {
+		return err
 	}
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -340,19 +342,19 @@ func (l *link) take(empty []raft.Envelope) []raft.Envelope {
 	return batch
 }
 
-func (l *link) setConnected(connected bool) {
+// setConnected records the address of a new connection, or with an empty one that there is none. It drops the queue.
+func (l *link) setConnected(address string) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.counts.Dropped += uint64(len(l.queue))
 	clear(l.queue)
-	l.queue, l.queued, l.overflowed, l.connected = l.queue[:0], 0, false, connected
-	if connected {
-		l.found, l.counts.Refusal, l.counts.Trouble = l.dialled, "", ""
-	}
+	l.queue, l.queued, l.overflowed, l.connected = l.queue[:0], 0, false, address != ""
+	l.found = cmp.Or(address, l.found)
 }
 
-// recordError keeps the reason why the member is not connected, for Statistics.
-func (l *link) recordError(err error) {
+// report logs why the member is not connected, or with nil that it is, and keeps the reason for Statistics.
+func (l *link) report(err error) {
+	l.peers.logState(l.member, "outgoing", err)
 	refused := new(Refused)
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -360,7 +362,7 @@ func (l *link) recordError(err error) {
 	if errors.As(err, &refused) {
 		l.counts.Refusal = refused.Error()
 	}
-	if !errors.Is(err, net.ErrClosed) { // otherwise this side closed the connection, to dial again
+	if err != nil && !errors.Is(err, net.ErrClosed) { // otherwise this side closed the connection, to dial again
 		l.counts.Trouble = err.Error()
 	}
 }
@@ -369,9 +371,9 @@ func (l *link) statistics() PeerStatistics {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	s := l.counts
-	s.Member, s.Connected, s.Queued, s.Address = l.member, l.connected, len(l.queue), l.address
-	if l.connected {
-		s.Address = l.found
+	s.Member, s.Queued, s.Address = l.member, len(l.queue), l.address
+	if l.connected && !l.silence.silent.Load() {
+		s.Connected, s.Address, s.Refusal, s.Trouble = true, l.found, "", ""
 	}
 	return s
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"time"
 
 	"lockd/internal/product/hostnames"
 	"lockd/internal/product/socket"
@@ -16,25 +15,21 @@ import (
 	"lockd/wire"
 )
 
-// tryAddresses dials the member's addresses in order until one connects. It returns when that connection has ended.
-func (l *link) tryAddresses() (connected bool, err error) {
-	var missed error
+// tryAddresses dials the member's addresses in order until one connects.
+func (l *link) tryAddresses() (missed error) {
 	candidates := l.candidates()
 	l.peers.names.Prefetch(candidates...)
 	for _, address := range candidates {
-		l.mutex.Lock()
-		l.dialled = address
-		l.mutex.Unlock()
-		switch connected, err := l.connect(); {
-		case connected || errors.Is(err, net.ErrClosed):
-			return connected, err
+		switch err := l.connect(address); {
+		case err == nil || errors.Is(err, net.ErrClosed) || l.running.Err() != nil:
+			return err
 		case missed == nil:
 			missed = fmt.Errorf("%s: %w", address, withoutAddresses(err))
 		default:
 			missed = fmt.Errorf("%w; %s: %w", missed, address, withoutAddresses(err))
 		}
 	}
-	return false, missed
+	return missed
 }
 
 // withoutAddresses removes the addresses from a network error. The local port differs each time, so the same failure
@@ -64,9 +59,9 @@ func (l *link) candidates() []string {
 	return distinct
 }
 
-// dial connects to dialledAddress. It also returns how long a write on the connection may make no progress.
-func (l *link) dial(ctx context.Context) (net.Conn, time.Duration, error) {
-	address, config := l.dialledAddress(), l.peers.config.TLS
+// dial connects to an address of the member.
+func (l *link) dial(ctx context.Context, address string) (net.Conn, error) {
+	config := l.peers.config.TLS
 	if l.peers.config.DialTLS != nil {
 		config = l.peers.config.DialTLS()
 	}
@@ -78,9 +73,8 @@ func (l *link) dial(ctx context.Context) (net.Conn, time.Duration, error) {
 	}
 	connection, remembered, err := l.peers.names.Dial(ctx, address, confirm)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	writeTimeout := setAckTimeout(connection, l.writeTimeout())
 	connection = socket.Raw(connection)
 	if config != nil {
 		config = config.Clone()
@@ -92,7 +86,7 @@ func (l *link) dial(ctx context.Context) (net.Conn, time.Duration, error) {
 	if remembered && !verified {
 		connection = unconfirmed{connection}
 	}
-	return connection, writeTimeout, nil
+	return connection, nil
 }
 
 // unconfirmed is a connection to an address that a name had earlier. Another cluster may have got the address since.

@@ -1,31 +1,35 @@
 package transport
 
 import (
+	"context"
 	"errors"
 	"io"
 	"os"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"lockd/raft"
 	"lockd/wire"
 )
 
-// A proxy or a tunnel may accept bytes and deliver none, and the kernel then sees nothing wrong. But Raft pings every
-// member once a second, also between followers, and the answer comes back on that member's own connection. So a link
-// dials again if a Ping is followed by no answer of any kind.
+// A proxy or a tunnel may accept bytes and deliver none, and the kernel then sees nothing wrong. After an outage of the
+// network, it may wait for two minutes before it repeats a packet. But Raft pings every member once a second, also
+// between followers, and the answer comes back on that member's own connection. So a link dials again if a Ping is
+// followed by no answer of any kind.
 //
-// A very slow link looks the same at first. So each connection that is closed for a timeout doubles that timeout.
+// The member may only be paused, and new connections may fail where old ones work: a firewall has a new rule, or a
+// certificate has expired. So the silent connection stays in use until another one replaces it, or an answer arrives.
+// For the same reason it has no write deadline, and no shorter timeout in the kernel than the system's own.
+//
+// A very slow link looks silent at first, too. So each silence doubles the limit.
 
 const (
 	// Silence is counted in checks, not by the clock, so that a pause of this process counts only once.
 	checksInPatience = 2  // checks in each PeersConfig.Patience
-	silentChecks     = 4  // checks without an answer after which the connection is closed
+	silentChecks     = 4  // checks without an answer after which the connection is silent
 	oneWayChecks     = 16 // the same, whatever the doublings, while the member has no connection to this one
 	calmChecks       = 6  // checks in a row with prompt answers, which undo the doublings
 	maxDoublings     = 6
-	longLived        = 2 * time.Minute
 
 	// bulkBytes is the payload from which a message may hold up the answers that follow it.
 	bulkBytes = 16 << 10
@@ -36,10 +40,15 @@ var errSilent = errors.New("it does not answer what is sent on the connection")
 // silence tells whether the messages of a link arrive.
 type silence struct {
 	unanswered atomic.Int32 // zero: no Ping waits; otherwise one more than the checks since the oldest one was queued
-	stalls     atomic.Int32 // connections in a row that were closed because their writes made no progress
+	silent     atomic.Bool  // the limit was exceeded, and neither an answer nor a new connection has come since
 
 	// Only the watcher of the present connection uses these.
 	doublings, calm, oneWay int
+}
+
+func (s *silence) reset() {
+	s.unanswered.Store(0)
+	s.silent.Store(false)
 }
 
 func (s *silence) noteSent(message raft.Message) {
@@ -51,7 +60,7 @@ func (s *silence) noteSent(message raft.Message) {
 func (s *silence) noteReceived(batch []raft.Envelope) {
 	for i := 0; i < len(batch) && s.unanswered.Load() != 0; i++ {
 		if isAnswer(batch[i].Message) {
-			s.unanswered.Store(0)
+			s.reset()
 		}
 	}
 }
@@ -95,30 +104,22 @@ func (s *silence) check(hasInbound bool) bool {
 	return false
 }
 
-// noteEnd records why a connection has ended, and after how long. One that has worked for long was not too slow.
-func (s *silence) noteEnd(err error, lifetime time.Duration) {
-	stalled := isStall(err)
-	switch {
-	case lifetime > longLived || !stalled && err != errSilent:
-		s.stalls.Store(0)
-	case stalled:
-		s.stalls.Store(min(s.stalls.Load()+1, maxDoublings))
+// watch returns when the present connection has ended or is silent.
+func (l *link) watch() error {
+	to := l.current
+	if err := l.awaitSilence(to); err != nil {
+		to.end(err)
+		l.disconnect()
+		return context.Cause(to.open) // the writer may have failed first
 	}
+	l.silence.silent.Store(true)
+	l.peers.config.Lost(l.member)
+	return errSilent
 }
 
-// isStall reports whether a connection has timed out, by its deadline or in the kernel (see setAckTimeout).
-func isStall(err error) bool {
-	return errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, syscall.ETIMEDOUT)
-}
-
-// writeTimeout returns how long the next connection may leave written data unacknowledged.
-func (l *link) writeTimeout() time.Duration {
-	return l.peers.config.Patience << l.silence.stalls.Load()
-}
-
-// watch returns when the connection has ended or is silent. The other member never sends on it, so a read returns only
-// when it ends, or when the next check is due.
-func (l *link) watch(connection *outgoingConnection) error {
+// awaitSilence returns an error if the connection ends first. The other member never sends on it, so a read returns
+// only when it ends, or when the next check is due.
+func (l *link) awaitSilence(connection *outgoingConnection) error {
 	answersPings := wire.Speaks(l.peers.versionFor(connection.supports), (*raft.Ping)(nil))
 	for buffer := make([]byte, 1); ; {
 		// If the connection is closed, the read says so.
@@ -131,7 +132,7 @@ func (l *link) watch(connection *outgoingConnection) error {
 		case !errors.Is(err, os.ErrDeadlineExceeded):
 			return err
 		case answersPings && l.silence.check(l.peers.hasInbound(l.member)):
-			return errSilent
+			return nil
 		}
 	}
 }

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -35,24 +36,51 @@ type pinger struct {
 	dials       atomic.Int32
 	silentUpTo  atomic.Int32 // connections up to this dial deliver nothing
 	silentOnly  atomic.Int32 // and so does this one
-	timedOut    atomic.Int32 // the kernel has closed this one, because nothing was acknowledged
+	obstacle    atomic.Int32 // what keeps new connections from working
 	stuck       atomic.Int32 // writes to this one block until it is closed
 	rate        atomic.Int64 // bytes in a second; zero: no limit
 	pongs, data atomic.Int64
 }
 
+// Obstacles to new connections, which leave the old ones alone.
+const (
+	noObstacle    = iota
+	rejected      // by a firewall, or for lack of descriptors or of an address
+	dropped       // by a firewall, or because the backlog is full
+	neverAccepted // the other member has no descriptor left
+	distrusted    // the handshake fails, as with an expired certificate
+)
+
 func (p *pinger) Dial(ctx context.Context, address string) (net.Conn, error) {
+	obstacle := p.obstacle.Load()
+	switch obstacle {
+	case rejected:
+		return nil, syscall.ECONNREFUSED
+	case dropped:
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	connection, err := p.Host.Dial(ctx, address)
 	if err != nil {
 		return nil, err
 	}
-	return &proxied{Conn: connection, by: p, dial: p.dials.Add(1)}, nil
+	return &proxied{Conn: connection, by: p, dial: p.dials.Add(1), neverAccepted: obstacle == neverAccepted}, nil
 }
+
+func (p *pinger) judge(wire.Hello) error {
+	if p.obstacle.Load() == distrusted {
+		return errors.New("it is not trusted")
+	}
+	return nil
+}
+
+func (p *pinger) link() PeerStatistics { return p.peers.Load().Statistics()[0] }
 
 type proxied struct {
 	net.Conn
-	by   *pinger
-	dial int32
+	by            *pinger
+	dial          int32
+	neverAccepted bool
 
 	mutex    sync.Mutex
 	deadline time.Time
@@ -66,7 +94,7 @@ func (c *proxied) SetWriteDeadline(at time.Time) error {
 }
 
 func (c *proxied) Write(data []byte) (int, error) {
-	if c.dial <= c.by.silentUpTo.Load() || c.dial == c.by.silentOnly.Load() {
+	if c.neverAccepted || c.dial <= c.by.silentUpTo.Load() || c.dial == c.by.silentOnly.Load() {
 		return len(data), nil
 	}
 	for c.dial == c.by.stuck.Load() {
@@ -74,9 +102,6 @@ func (c *proxied) Write(data []byte) (int, error) {
 		if _, err := c.Conn.Write(nil); err != nil {
 			return 0, err
 		}
-	}
-	if c.dial == c.by.timedOut.Load() {
-		return 0, syscall.ETIMEDOUT
 	}
 	if rate := c.by.rate.Load(); rate > 0 {
 		<-time.After(time.Duration(len(data)) * time.Second / time.Duration(rate))
@@ -119,7 +144,7 @@ func startPingers(t *testing.T, supports lockfsm.Version, delay time.Duration) (
 			Self: p.id, Listener: socket.Simulated{Listener: listener, Network: p}, Addresses: addresses,
 			Patience: silenceTestPatience, Supports: supports, Logger: slog.New(slog.DiscardHandler),
 			Hello: func(to raft.ID) wire.Hello { return wire.Hello{From: p.id, To: to, Supports: supports} },
-			Judge: func(wire.Hello) error { return nil }, Deliver: p.deliver, Lost: func(raft.ID) {}, Closed: func(raft.ID) {},
+			Judge: p.judge, Deliver: p.deliver, Lost: func(raft.ID) {}, Closed: func(raft.ID) {},
 		})
 		p.peers.Store(peers)
 		t.Cleanup(func() { require.NoError(t, peers.Close()) })
@@ -156,6 +181,81 @@ func TestASilentLinkIsDialledAgain(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestASilentProxyIsLeftWithinThreeSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := startPingers(t, lockfsm.Newest, 0)
+		pingFor(5, a, b)
+		dials := a.dials.Load()
+		a.silentOnly.Store(dials)
+		pingFor(3, a, b)
+		require.Equal(t, dials+1, a.dials.Load())
+		require.True(t, a.link().Connected)
+		require.Len(t, a.Connections(), 2, "the silent one is closed")
+	})
+}
+
+// forEachObstacle runs a test with two connected members, for each way in which their new connections can fail.
+func forEachObstacle(t *testing.T, test func(t *testing.T, a, b *pinger, obstruct func())) {
+	for name, obstacle := range map[string]int32{
+		"rejected": rejected, "dropped": dropped, "never accepted": neverAccepted, "distrusted": distrusted,
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				a, b := startPingers(t, lockfsm.Newest, 0)
+				pingFor(5, a, b)
+				test(t, a, b, func() { a.obstacle.Store(obstacle) })
+			})
+		})
+	}
+}
+
+func TestASilentLinkIsKeptWhileNewConnectionsFail(t *testing.T) {
+	for name, silence := range map[string]func(a, b *pinger) (end func()){
+		"nothing arrives":   func(a, b *pinger) func() { return a.Cut(b.Host) },
+		"no answer arrives": func(a, b *pinger) func() { return b.Cut(a.Host) },
+		"writes block": func(a, _ *pinger) func() {
+			a.stuck.Store(1)
+			return func() { a.stuck.Store(0) }
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			forEachObstacle(t, func(t *testing.T, a, b *pinger, obstruct func()) {
+				obstruct()
+				for _, seconds := range []int{8, 600} {
+					end := silence(a, b)
+					pingFor(seconds, a, b)
+					require.False(t, a.link().Connected)
+					require.NotEmpty(t, a.link().Trouble)
+					require.LessOrEqual(t, a.peers.Load().Open(), 4, "one connection and one attempt in each direction")
+					end()
+					pingFor(1, a, b)
+					require.True(t, a.link().Connected)
+					require.Empty(t, a.link().Trouble)
+
+					pingFor(15, a, b)
+					dials, pongs := a.dials.Load(), a.pongs.Load()
+					pingFor(10, a, b)
+					require.Equal(t, pongs+10, a.pongs.Load())
+					require.Equal(t, dials, a.dials.Load(), "a link that works again needs no replacement")
+				}
+			})
+		})
+	}
+}
+
+func TestAKeptLinkIsReplacedWhenNewConnectionsWorkAgain(t *testing.T) {
+	forEachObstacle(t, func(t *testing.T, a, b *pinger, obstruct func()) {
+		obstruct()
+		a.silentOnly.Store(a.dials.Load())
+		pingFor(60, a, b)
+		a.obstacle.Store(noObstacle)
+		before := a.pongs.Load()
+		pingFor(8, a, b)
+		require.Greater(t, a.pongs.Load(), before)
+		require.Equal(t, 2, a.peers.Load().Open())
+	})
 }
 
 func TestALinkWhoseWriteBlocksIsDialledAgain(t *testing.T) {
@@ -257,14 +357,6 @@ func TestAMembersRedialDoesNotCloseASlowLink(t *testing.T) {
 		require.False(t, s.check(true))
 	}
 	require.False(t, s.check(false))
-}
-
-func TestAnOutageOfAnOldConnectionRaisesNoTimeout(t *testing.T) {
-	var s silence
-	s.noteEnd(os.ErrDeadlineExceeded, time.Second)
-	require.EqualValues(t, 1, s.stalls.Load())
-	s.noteEnd(os.ErrDeadlineExceeded, time.Hour)
-	require.Zero(t, s.stalls.Load())
 }
 
 func TestALinkThatWorksIsKept(t *testing.T) {

@@ -54,9 +54,9 @@ type PeersConfig struct {
 	// Closed is called when the connection on which a member sends has ended, unless the member replaced it by a new
 	// one. It may block for a moment.
 	Closed func(raft.ID)
-	// Patience is how long written data may stay unacknowledged before a connection is closed. A connection is also
-	// closed if a raft.Ping gets no answer for about twice as long. Both limits grow on a link that exceeds them again
-	// and again. Patience must be positive.
+	// Patience sets when a connection counts as silent: when a raft.Ping has had no answer for about twice as long. The
+	// member is then dialled again, and the silent connection stays in use until that succeeds. The limit grows on a
+	// link that exceeds it again and again. Patience must be positive.
 	Patience time.Duration
 	Logger   *slog.Logger
 }
@@ -287,7 +287,7 @@ func (p *Peers) logState(member raft.ID, direction string, err error) {
 type PeerStatistics struct {
 	Member    raft.ID
 	Address   string // where the member is connected, or is dialled first
-	Connected bool
+	Connected bool   // there is a connection to the member, and it is not silent
 	Incoming  bool   // the member has its own connection to this one, on which it sends
 	Refusal   string // why the last handshake was refused; empty if it was not
 	Trouble   string // the last error at each address; empty if the member was reached, or not tried yet

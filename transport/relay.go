@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -149,13 +150,16 @@ func (r *relay) count(call operation.Traits, change int64) bool {
 // isSelf returns whether this node is the leader.
 func (r *relay) isSelf(now *leadership) bool { return now.leader == r.peers.config.Self }
 
-// connectionTo returns the connection to a leader. It is nil if this node leads, no leader is known, or the leadership
-// has ended.
+// connectionTo returns the connection to a leader. It is nil if this node leads, no leader is known, the leadership has
+// ended, or the connection is silent: a caller that is refused can try another member.
 func (r *relay) connectionTo(now *leadership) *relayConnection {
 	if now.leader == 0 || r.isSelf(now) {
 		return nil
 	}
 	now.connecting.Do(func() { now.connection = newRelayConnection(r.peers, now.leader) })
+	if now.connection == nil || now.connection.isSilent() {
+		return nil
+	}
 	return now.connection
 }
 
@@ -173,7 +177,8 @@ type relayConnection struct {
 	*grpc.ClientConn
 	peers     *Peers
 	leader    raft.ID
-	doublings atomic.Int32 // of the limit for silence
+	doublings atomic.Int32                      // of the limit for silence
+	watched   atomic.Pointer[watchedConnection] // the latest one that gRPC has dialled
 
 	mutex    sync.Mutex
 	refusal  error // why the leader refused relayed calls the last time; nil if it did not, or was not reached
@@ -249,17 +254,18 @@ func (p *Peers) dialRelay(ctx context.Context, member raft.ID) (net.Conn, error)
 	if l == nil {
 		return nil, fmt.Errorf("where member %d listens is not known", member)
 	}
-	connection, _, err := l.dial(ctx)
+	address := l.likelyAddress()
+	connection, err := l.dial(ctx, address)
 	if err != nil {
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, func() { _ = connection.Close() })() // ends the handshake
 	own := p.config.Hello(member)
 	own.Relay = true
-	if _, err := l.handshake(connection, own); err != nil {
+	if _, err := l.handshake(connection, address, own); err != nil {
 		_ = connection.Close() // it is of no use
 		// Neither silence nor a cancellation is a refusal, and the next dial may get through.
-		if isStall(err) || ctx.Err() != nil {
+		if errors.Is(err, os.ErrDeadlineExceeded) || ctx.Err() != nil {
 			return nil, err
 		}
 		return nil, fmt.Errorf("%w: %w", errNotRelayed, err)

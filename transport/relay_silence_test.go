@@ -52,21 +52,46 @@ func TestABusyRelayGetsItsFirstLimitBack(t *testing.T) {
 }
 
 func TestASilentHandshakeIsNoRefusalOfRelayedCalls(t *testing.T) {
-	for name, timesOut := range map[string]bool{"a proxy accepts the hello": false, "the kernel gives up": true} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				a, b := startPingers(t, lockfsm.Newest, 0)
-				relay, call := relayBetween(t, a, b)
-				if timesOut {
-					a.timedOut.Store(a.dials.Load() + 1)
-				} else {
-					a.silentOnly.Store(a.dials.Load() + 1)
-				}
-				require.Error(t, call())
-				require.NoError(t, relay.refused())
-				pingFor(1, a, b)
-				require.NoError(t, call())
-			})
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		a, b := startPingers(t, lockfsm.Newest, 0)
+		relay, call := relayBetween(t, a, b)
+		a.silentOnly.Store(a.dials.Load() + 1)
+		require.Error(t, call())
+		require.NoError(t, relay.refused())
+		pingFor(1, a, b)
+		require.NoError(t, call())
+	})
+}
+
+func TestASilentRelayIsKeptWhileNewConnectionsFail(t *testing.T) {
+	forEachObstacle(t, func(t *testing.T, a, b *pinger, obstruct func()) {
+		relay, call := relayBetween(t, a, b)
+		require.NoError(t, call())
+		obstruct()
+		time.AfterFunc(8*time.Second, b.Cut(a.Host))
+		require.NoError(t, call())
+		require.NoError(t, call())
+		require.Zero(t, relay.doublings.Load())
+	})
+}
+
+func TestASilentRelayGetsNoNewCallsUntilItIsReplaced(t *testing.T) {
+	forEachObstacle(t, func(t *testing.T, a, b *pinger, obstruct func()) {
+		connection, call := relayBetween(t, a, b)
+		r, now := &relay{peers: a.peers.Load()}, &leadership{leader: b.id}
+		now.connecting.Do(func() { now.connection = connection })
+		require.NoError(t, call())
+		obstruct()
+		a.silentOnly.Store(a.dials.Load())
+		waiting := make(chan error, 1)
+		go func() { waiting <- call() }()
+		pingFor(4, a, b)
+		require.Nil(t, r.connectionTo(now))
+
+		a.obstacle.Store(noObstacle)
+		require.Error(t, <-waiting)
+		synctest.Wait()
+		require.Same(t, connection, r.connectionTo(now))
+		require.NoError(t, call())
+	})
 }

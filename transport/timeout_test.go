@@ -2,11 +2,9 @@ package transport
 
 import (
 	"context"
-	"io"
 	"log/slog"
 	"net"
 	"os"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,38 +29,10 @@ func idlePeers() *Peers {
 	return p
 }
 
-func TestAWriteThatMakesNoProgressTimesOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		connection, _ := net.Pipe()
-		began := time.Now()
-		err := newLink(idlePeers(), 2, "two:1").write(&outgoingConnection{Conn: connection, writeTimeout: 3 * time.Second}, []byte("a frame"), 1)
-		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
-		require.Equal(t, 3*time.Second, time.Since(began))
-	})
-}
-
-// Over a thin link, a snapshot takes longer than a member may be silent.
-func TestASlowWriteDoesNotTimeOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		connection, other := net.Pipe()
-		var reader sync.WaitGroup
-		reader.Go(func() {
-			for range 10 {
-				<-time.After(2 * time.Second)
-				_, _ = io.ReadFull(other, make([]byte, maxWrite)) // the length is checked below
-			}
-		})
-		began := time.Now()
-		require.NoError(t, newLink(idlePeers(), 2, "two:1").write(&outgoingConnection{Conn: connection, writeTimeout: 3 * time.Second}, make([]byte, 10*maxWrite), 1))
-		require.Equal(t, 20*time.Second, time.Since(began))
-		reader.Wait()
-	})
-}
-
 func TestAHandshakeTimesOut(t *testing.T) {
 	for side, greet := range map[string]func(*Peers, net.Conn) error{
 		"the dialler's": func(p *Peers, connection net.Conn) error {
-			_, err := newLink(p, 2, "two:1").handshake(connection, wire.Hello{})
+			_, err := newLink(p, 2, "two:1").handshake(connection, "two:1", wire.Hello{})
 			return err
 		},
 		"the acceptor's": func(p *Peers, connection net.Conn) error {
