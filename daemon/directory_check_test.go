@@ -69,6 +69,34 @@ func TestTheWayOutOfDeletedDirectories(t *testing.T) {
 	}
 }
 
+// A clean-up job deletes the reserved segment of each member, and the log then goes on past a roll.
+func TestNoGrantGoesIntoADeletedSegment(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 0)
+	c.Server = lockdtest.New(t, 3, func(config *daemon.Config) { config.Limits.SegmentBytes = 32 << 10 })
+	for id := range c.Members {
+		c.start(id)
+	}
+	c.AwaitReady()
+	for _, config := range c.Configs {
+		await(t, func() bool { return os.Remove(filepath.Join(config.Directory, "0000000000000002.segment")) == nil })
+	}
+	user, token := c.Client(), uint64(0)
+	for _, config := range c.Configs {
+		await(t, func() bool {
+			token = grantAbove(t, user, token)
+			_, err := os.Stat(filepath.Join(config.Directory, "0000000000000003.segment"))
+			return err == nil
+		})
+	}
+	c.KillAll()
+	for id := range c.Members {
+		c.start(id)
+	}
+	c.AwaitReady()
+	grantAbove(t, user, token)
+}
+
 func startWithSmallFiles(t *testing.T, size int, autoJoin bool) *cluster {
 	c := newCluster(t, 0)
 	c.Server = lockdtest.New(t, size, func(config *daemon.Config) {
