@@ -80,8 +80,8 @@ func (n *nemesis) restartWithoutLeader(a *attack) {
 	}
 }
 
-// loseFiles takes files away from a member. Nobody hears the leader afterwards, so the member may have to decide whether
-// one that lags is elected.
+// loseFiles takes files away from a member. Nobody hears the leader afterwards, so the member may have to decide
+// whether one that lags is elected.
 func (n *nemesis) loseFiles(a *attack) bool {
 	if !a.member.LoseFiles(a.draws) {
 		return false

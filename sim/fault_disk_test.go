@@ -275,9 +275,10 @@ func TestNoMemberReturnsFromDestroyedDisks(t *testing.T) {
 		for range 50 {
 			require.True(t, m.Rot(d))
 		}
+		m.LosePower() // at once, or it would write its identity again
 	}
 	for _, m := range w.members {
-		w.losePowerAndReturn(m)
+		w.runUntil(w.Now()+60*second, func() bool { return m.LostReason() != "" })
 		require.NotEmpty(t, m.LostReason())
 	}
 	require.Nil(t, w.leader())

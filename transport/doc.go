@@ -7,7 +7,7 @@
 // that it dialled. So two members have two connections, one for each direction, and it is always clear who redials.
 //
 // A link (link.go) is the sending half: a bounded queue, and a goroutine that writes all queued messages at once. A
-// message is dropped, counted and reported if the queue is full or the member is not connected. Raft repeats what
+// message is dropped, counted and reported if the queue is full or there is no connection. Raft repeats what
 // matters, and only needs to know that something was lost. A queue that kept growing while a member was away would
 // flood it with stale messages on its return.
 //

@@ -40,11 +40,11 @@
 //     deleted.
 //   - A received snapshot, and a lease longer than any before it, are durable when the Append of their record returns.
 //     The lease is kept in the identity, and so is the mark of a rollback, which changes as early.
-//   - The tip (below) is durable when Open returns, and when the Sync returns that has begun a segment or ended a claim.
+//   - The tip (below) is durable when Open or Sync returns. It changes with each new segment and each claim.
 //   - The mark (below) is written at the end of Form, Join and Open, and when the log has been idle for a moment. It is
 //     not fsynced.
 //   - identity, snapshots and successor are written under another name, fsynced and renamed, and the directory is
-//     fsynced. A crash leaves the old file or the new one. Once the cluster is formed, identity is overwritten in place.
+//     fsynced. A crash leaves the old file or the new one. Once the cluster is formed, identity is overwritten instead.
 //   - Form and Join write the first snapshot and the first segment, and only then the identity that names the cluster.
 //     Before that rename the directory is unformed, and after it formed.
 //
@@ -80,7 +80,8 @@
 // Release frees space without a Sync, except for a segment whose deletion is safe only once the pending records are
 // durable (syncPrecedesRelease). If that is the oldest segment, the disk stays full until space is freed from outside.
 //
-// On btrfs, segments are created without copy-on-write, so this happens only after a snapshot of the subvolume.
+// On btrfs, segments are created without copy-on-write, so this happens only after a snapshot of the subvolume, and
+// in the first Sync of a segment: btrfs always copies a file as small as the identity.
 //
 // # What is assumed of disks
 //
@@ -204,7 +205,7 @@
 //
 // # What Open does
 //
-//  1. It fsyncs the directory, since names that a killed process left may be in memory only.
+//  1. It fsyncs the directory and the identity, since what a killed process left may be in memory only.
 //  2. It reads the identity, and refuses the directory of another member or cluster. One damaged copy is replaced.
 //  3. It reads all segments, and the newest intact snapshot. A snapshot may be ahead of the log, because the other
 //     members can commit what this one has not fsynced yet. Then the snapshot replaces the log, and the term is raised
@@ -214,7 +215,6 @@
 //     written again and fsynced, alone. Then the whole segment is written again, with zeros after its end, and fsynced.
 //  5. It appends and fsyncs the first record of a new epoch. If a write that was cut off ever reappears after that
 //     record, its lower epoch shows that it is not part of the log.
-//  6. It writes and fsyncs the identity, with the tip.
 //
 // In place of steps 4 and 5, a damaged log is written into a new segment, as described above.
 //

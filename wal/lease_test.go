@@ -46,7 +46,11 @@ func TestALeaseThatOpenReturnsIsDurable(t *testing.T) {
 		directory := newDisk(seed)
 		log := formed(t, directory)
 		require.NoError(t, promise(log, 1, time.Second))
-		directory.FailAt(directory.Operations() + int(seed%8))
+		fail := directory.FailAt
+		if seed%8 >= 4 {
+			fail = directory.HaltAt
+		}
+		fail(directory.Operations() + int(seed%4))
 		least := time.Second
 		if promise(log, 2, 2*time.Second) == nil {
 			least = 2 * time.Second

@@ -79,6 +79,9 @@ func (l *Log) open(options Options) (Recovered, error) {
 	if err != nil {
 		return Recovered{}, err
 	}
+	if err := settleIdentity(l.directory); err != nil {
+		return Recovered{}, err
+	}
 	if err := l.openIdentity(options, files); err != nil {
 		return Recovered{}, err
 	}
@@ -156,7 +159,6 @@ func (l *Log) recover(files files) (Recovered, error) {
 	if err := l.openIdentityFile(); err != nil {
 		return Recovered{}, err
 	}
-	l.tip = tip{} // so it is saved again: what was read of the identity may be in the page cache only
 	if err := l.resume(reading, snapshot, lost != nil); err != nil {
 		return Recovered{}, err
 	}

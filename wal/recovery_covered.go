@@ -17,7 +17,7 @@ func readLog(directory FS, files files, tip tip) (*recovery, *DamageError, error
 	if covered == 0 {
 		return all, damage, nil
 	}
-	if _, err := rest.read(files.segments[covered:]); err != nil || rest.needsRewrite {
+	if _, err := rest.read(files.segments[covered:]); err != nil || rest.needsRewrite || all.misdirected > rest.sequence {
 		return all, damage, ignoreDamage(err)
 	}
 	snapshot, err := (&snapshotStore{directory: directory}).load(rest.newestSnapshot)

@@ -2,7 +2,9 @@ package wal
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"lockd/raft"
 )
@@ -10,8 +12,8 @@ import (
 // tip is what the identity file says about the log. The segments can't say it themselves: a log that has lost its
 // newest segments looks like a shorter one, and a log that has lost its oldest looks as if they had been released.
 //
-// It is saved by Open, after the first commit in each segment, and when a claim ends, each time before the commit is
-// acknowledged. Releases up to 0.5.0 ignore it, so it may be zero, or name a segment that they have released since.
+// It is saved after the first commit in each segment, and when a claim begins or ends, before that is acknowledged.
+// Releases up to 0.5.0 ignore it, so it may be zero, or name a segment that they have released since.
 type tip struct {
 	segment uint32        // has a durable record
 	claim   uint32        // the segment that holds a claim which still stands; zero: there is no claim
@@ -59,8 +61,8 @@ func (l *Log) openIdentityFile() (err error) {
 	return err
 }
 
-// overwriteIdentity writes the identity in place, which needs no free space: a vote must be saved on a full disk too,
-// even if it begins a segment. A crash leaves each copy old or new, and either will do until this has returned.
+// overwriteIdentity writes the identity in place, which takes one fsync, and on ext4 and XFS no free space. A crash
+// leaves each copy old or new, and either will do until this has returned.
 func (l *Log) overwriteIdentity(identity Identity, t tip) error {
 	_, err := l.identityFile.WriteAt(encodeIdentity(storedIdentity{Identity: identity, tip: t}), 0)
 	if err == nil {
@@ -71,6 +73,18 @@ func (l *Log) overwriteIdentity(identity Identity, t tip) error {
 	}
 	l.identity.Store(&identity)
 	return nil
+}
+
+// settleIdentity lets reads of the identity return what is on the disk, after a process that died before its fsync or
+// whose fsync failed. Writing the file again, as is done with the log's end, would fail on a full btrfs.
+func settleIdentity(directory FS) error {
+	file, err := directory.Open(identityFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return errors.Join(file.Sync(), file.Uncache(0, identitySize), file.Close())
 }
 
 // lostSegment returns the name of a segment whose loss only the tip shows, or "".

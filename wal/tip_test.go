@@ -193,6 +193,16 @@ func TestAnOutdatedTipCausesNoDoubt(t *testing.T) {
 	require.Equal(t, wal.Recovered{Identity: recovered.Identity, Stored: had}, recovered)
 }
 
+// The only trace of the last record may lie in a segment that nobody needs otherwise.
+func TestAMisdirectedRecordInACoveredSegmentLeavesADoubt(t *testing.T) {
+	files, _ := filesAfter(t, func(m *member) { m.write(15); m.snapshot(); m.vote(1) })
+	last := files["0000000000000003.segment"][2*disk.SectorSize:][:disk.SectorSize]
+	copy(files["0000000000000001.segment"][disk.SectorSize:], last)
+	clear(last)
+	_, recovered := open(t, files.disk(t))
+	require.True(t, recovered.Stored.Damage.Doubt)
+}
+
 func TestAVoteBeginsASegmentOnAFullDisk(t *testing.T) {
 	directory := newDisk(1)
 	m := &member{Log: formed(t, directory), t: t, term: 1, last: 1}

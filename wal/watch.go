@@ -3,6 +3,7 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -18,11 +19,7 @@ func OpenWatched(directory string, options Options) (*Log, Recovered, error) {
 	if err != nil {
 		return nil, Recovered{}, fmt.Errorf("open log: %w", err)
 	}
-	if err := w.copyLinkedIdentity(); err != nil {
-		w.release()
-		return nil, Recovered{}, fmt.Errorf("open log: %w", err)
-	}
-	l, recovered, err := Open(w.osDirectory, options)
+	l, recovered, err := Open(OS(directory), options)
 	if err != nil {
 		w.release()
 		return nil, Recovered{}, err
@@ -40,8 +37,8 @@ type watchedDirectory struct {
 	handle *os.File // of the directory, locked
 	log    *Log
 
-	mutex    sync.Mutex
-	expected map[string]*expectedFile // nil for a name that the log is creating, renaming or removing
+	mutex sync.Mutex             // held while a name changes, so that Check sees no half of a change
+	known map[string]fs.FileInfo // the files as they were last found intact; nil: discarded or replaced
 }
 
 // holdDirectory locks the directory itself, which keeps a second process out after lockFile was deleted. Not every file
@@ -55,7 +52,7 @@ func holdDirectory(path string) (*watchedDirectory, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &watchedDirectory{osDirectory: osDirectory{path, root}, root: root, expected: map[string]*expectedFile{}}
+	w := &watchedDirectory{osDirectory: osDirectory{path, root}, root: root, known: map[string]fs.FileInfo{}}
 	if w.handle, err = root.Open("."); err != nil {
 		return nil, errors.Join(err, root.Close())
 	}
@@ -66,120 +63,85 @@ func holdDirectory(path string) (*watchedDirectory, error) {
 	return w, nil
 }
 
-// copyLinkedIdentity replaces a symbolic link by its content. Earlier releases have followed such a link, and an
-// os.Root follows none that leaves it.
-func (w *watchedDirectory) copyLinkedIdentity() error {
-	if info, err := w.root.Lstat(identityFile); err != nil || info.Mode()&fs.ModeSymlink == 0 {
-		return nil
-	}
-	lock, err := w.Lock()
-	if err != nil {
-		return err
-	}
-	content, err := os.ReadFile(w.path(identityFile))
-	if err == nil {
-		err = replaceFile(w.osDirectory, identityFile, int64(len(content)), func(file File) error {
-			_, err := file.WriteAt(content, 0)
-			return err
-		})
-	}
-	return errors.Join(err, lock.Close())
-}
-
 // release closes the handles, through which nothing was written.
 func (w *watchedDirectory) release() { _, _ = w.handle.Close(), w.root.Close() }
 
 // adopt becomes the directory of a log that was just opened.
 func (w *watchedDirectory) adopt(l *Log) error {
 	w.log, l.directory, l.snapshots.directory = l, w, w
-	names := []string{identityFile}
-	for _, index := range l.snapshots.indexes {
-		names = append(names, snapshotName(index))
-	}
-	for _, s := range append([]*segment{l.tail}, l.sealed...) {
-		if s != nil {
-			names = append(names, s.name())
-		}
-	}
-	for _, name := range names {
-		info, err := w.root.Stat(name)
-		if err != nil {
-			return err
-		}
-		w.expected[name] = newExpectedFile(info)
-	}
-	if l.tail != nil {
-		l.tail.file = watchFile(l.tail.file.(*osFile), w.expected[l.tail.name()])
-	}
-	return nil
-}
-
-// expect sets what a name should lead to, and returns the previous value.
-func (w *watchedDirectory) expect(name string, file *expectedFile) (previous *expectedFile) {
-	w.mutex.Lock()
-	defer w.mutex.Unlock()
-	previous, w.expected[name] = w.expected[name], file
-	return previous
-}
-
-func (w *watchedDirectory) forget(name string) {
-	w.mutex.Lock()
-	defer w.mutex.Unlock()
-	delete(w.expected, name)
-}
-
-// change runs an operation, unless another node's data was put into the directory. It ignores fs.ErrNotExist
-// only if the identity is gone too: a member that could restart must not discard anything.
-func (w *watchedDirectory) change(operation func() error) error {
-	identity, _, found, err := readIdentity(w.osDirectory)
-	if err == nil && found && identity.Incarnation != w.log.Identity().Incarnation {
-		return nil
-	}
-	if err = operation(); errors.Is(err, fs.ErrNotExist) {
-		if _, err := w.root.Lstat(identityFile); errors.Is(err, fs.ErrNotExist) {
-			return nil
+	names, err := w.List()
+	for _, name := range append(names, identityFile) { // which may be a symbolic link
+		if isLogFile(name) || name == identityFile {
+			w.known[name], _ = w.root.Lstat(name)
 		}
 	}
 	return err
 }
 
-func (w *watchedDirectory) Create(name string) (File, error) {
-	w.expect(name, nil)
-	var created File
-	if err := w.change(func() (err error) { created, err = w.osDirectory.Create(name); return err }); err != nil {
-		return nil, err
+func isLogFile(name string) bool {
+	_, isSegment := segmentNumber(name)
+	_, isSnapshot := snapshotIndex(name)
+	return isSegment || isSnapshot
+}
+
+// change runs an operation that removes a name, creates one, or both. It does nothing if another node's data was put
+// into the directory. It ignores fs.ErrNotExist only if the identity is gone too: a member that could restart must not
+// discard anything.
+func (w *watchedDirectory) change(removed, created string, operation func() error) error {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	var info fs.FileInfo
+	if !w.isForeign() {
+		if err := operation(); err != nil && !(errors.Is(err, fs.ErrNotExist) && w.lacksIdentity()) {
+			return err
+		}
+		info, _ = w.root.Lstat(created) // if it is gone already, Check will say so
 	}
-	if created == nil {
-		w.expect(name, &expectedFile{})
-		return discardedFile{}, nil
+	delete(w.known, removed)
+	if created != "" {
+		w.known[created] = info
 	}
-	file := created.(*osFile)
-	info, err := file.Stat()
-	if err != nil {
-		return nil, errors.Join(err, file.Close())
+	return nil
+}
+
+func (w *watchedDirectory) isForeign() bool {
+	identity, _, found, err := readIdentity(w.osDirectory)
+	return err == nil && found && identity.Incarnation != w.log.Identity().Incarnation
+}
+
+func (w *watchedDirectory) lacksIdentity() bool {
+	_, err := w.root.Lstat(identityFile)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+func (w *watchedDirectory) Create(name string) (file File, err error) {
+	err = w.change("", name, func() error { file, err = w.osDirectory.Create(name); return err })
+	if err == nil && file == nil {
+		file = discardedFile{}
 	}
-	watched := watchFile(file, newExpectedFile(info))
-	w.expect(name, watched.expected)
-	return watched, nil
+	return file, err
 }
 
 func (w *watchedDirectory) Rename(from, to string) error {
-	replaced := w.expect(to, nil)
-	if err := w.change(func() error { return w.osDirectory.Rename(from, to) }); err != nil {
-		w.expect(to, replaced)
-		return err
-	}
-	w.expect(to, w.expect(from, nil))
-	w.forget(from)
-	return nil
+	return w.change(from, to, func() error { return w.osDirectory.Rename(from, to) })
 }
 
 func (w *watchedDirectory) Remove(name string) error {
-	removed := w.expect(name, nil)
-	if err := w.change(func() error { return w.osDirectory.Remove(name) }); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		w.expect(name, removed)
-		return err
-	}
-	w.forget(name)
-	return nil
+	return w.change(name, "", func() error {
+		if err := w.osDirectory.Remove(name); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
+	})
 }
+
+// discardedFile stands for a file that has no directory to be in. A log that is open never reads what it writes.
+type discardedFile struct{}
+
+func (discardedFile) WriteAt(data []byte, _ int64) (int, error) { return len(data), nil }
+func (discardedFile) ReadAt([]byte, int64) (int, error)         { return 0, io.EOF }
+func (discardedFile) Size() (int64, error)                      { return 0, nil }
+func (discardedFile) Allocate(int64) error                      { return nil }
+func (discardedFile) Uncache(int64, int64) error                { return nil }
+func (discardedFile) Sync() error                               { return nil }
+func (discardedFile) Close() error                              { return nil }

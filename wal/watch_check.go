@@ -1,13 +1,13 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"os"
 	"slices"
-	"strings"
 	"syscall"
 
 	"lockd/internal/product/safefile"
@@ -25,7 +25,10 @@ func (l *Log) Check() (lost, unusable error) {
 	if !is {
 		return nil, nil
 	}
-	switch lost, displaced := w.checkFiles(), w.isDisplaced(); {
+	displaced := w.isDisplaced() // before the lock: the path may lead to another file system, which hangs
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	switch lost := w.checkFiles(); {
 	case displaced && lost != nil:
 		return errors.New("the data directory was deleted or replaced"), nil
 	case displaced:
@@ -46,52 +49,64 @@ func (w *watchedDirectory) isDisplaced() bool {
 	return err == nil && !os.SameFile(own, found)
 }
 
-// written returns the files that the log has finished or has in use.
-func (w *watchedDirectory) written() map[string]*expectedFile {
-	w.mutex.Lock()
-	defer w.mutex.Unlock()
-	files := maps.Clone(w.expected)
-	maps.DeleteFunc(files, func(name string, f *expectedFile) bool { return f == nil || strings.HasSuffix(name, newSuffix) })
-	return files
-}
-
 // checkFiles returns the fault of one needed file. It prefers the identity, whose name stays while the log goes on.
 func (w *watchedDirectory) checkFiles() error {
-	files := w.written()
-	names, newest := []string{identityFile}, raft.Index(0)
-	for name := range files {
-		if index, is := snapshotIndex(name); is {
-			newest = max(newest, index)
-		}
+	newest := raft.Index(0)
+	for name := range w.known {
+		index, _ := snapshotIndex(name)
+		newest = max(newest, index)
 	}
-	for _, name := range append(append(names, snapshotName(newest)), w.log.segmentsAfter(newest)...) {
-		if f := files[name]; f != nil {
-			// The log itself may have removed or replaced the file meanwhile.
-			if fault := f.fault(w.root, name); fault != "" && w.written()[name] == f {
-				return fmt.Errorf("the data file %s was %s", name, fault)
-			}
-		}
+	err := cmp.Or(w.checkFile(identityFile, 0, true), w.checkFile(snapshotName(newest), 0, false))
+	sealed, tail := w.log.segmentsAfter(newest)
+	for _, s := range sealed {
+		err = cmp.Or(err, w.checkFile(s.name(), s.size, false))
 	}
-	return nil
+	return cmp.Or(err, w.checkFile(segmentName(tail), 0, true))
 }
 
-// segmentsAfter returns the names of the segments that Open needs beside a snapshot at that index.
-func (l *Log) segmentsAfter(snapshot raft.Index) (names []string) {
+// segmentsAfter returns the sealed segments that Open needs beside a snapshot at that index, and the one in use.
+func (l *Log) segmentsAfter(snapshot raft.Index) (sealed []*segment, tail uint32) {
 	l.sealedMutex.Lock()
 	defer l.sealedMutex.Unlock()
 	for _, s := range l.sealed {
-		if len(names) > 0 || s.number >= l.firstSegment && s.last > snapshot || s.number == l.tip.claim {
-			names = append(names, s.name())
+		if len(sealed) > 0 || s.number >= l.firstSegment && s.last > snapshot || s.number == l.tip.claim {
+			sealed = append(sealed, s)
 		}
 	}
-	return append(names, segmentName(l.tip.segment))
+	return sealed, l.tip.segment
+}
+
+// checkFile says what was done to a file of the log, which must have at least that size, and may not shrink. The caller
+// holds the mutex.
+func (w *watchedDirectory) checkFile(name string, size int64, isOpen bool) error {
+	known, exists := w.known[name]
+	info, err := w.root.Lstat(name)
+	switch {
+	case exists && errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("the data file %s was deleted or renamed", name)
+	case !exists || err != nil: // an error, such as a lack of descriptors, proves nothing
+		return nil
+	// FUSE, SMB and overlayfs may give a closed file another inode number, but not another modification time.
+	case known == nil || !os.SameFile(info, known) && (isOpen || !info.ModTime().Equal(known.ModTime())):
+		w.known[name] = nil
+		return fmt.Errorf("the data file %s was replaced", name)
+	case info.Size() < max(size, known.Size()):
+		return fmt.Errorf("the data file %s was truncated", name)
+	}
+	w.known[name] = info
+	return nil
 }
 
 // dropLostReserve gives up the reserved segment if its file was deleted, replaced or cut short, so that it is reserved
 // again and no record goes into it.
 func (l *Log) dropLostReserve() error {
 	w, is := l.directory.(*watchedDirectory)
-	if !is || l.next == nil || w.written()[l.next.name()].fault(w.root, l.next.name()) == "" {
+	if !is || l.next == nil {
+		return nil
+	}
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	if w.checkFile(l.next.name(), l.next.size, true) == nil {
 		return nil
 	}
 	lost := l.next
@@ -101,18 +116,19 @@ func (l *Log) dropLostReserve() error {
 
 // checkUsable returns what may make Open fail, though all files of the log are there.
 func (w *watchedDirectory) checkUsable() error {
-	for _, name := range append([]string{".", lockFile}, slices.Sorted(maps.Keys(w.written()))...) {
+	for _, name := range append([]string{".", lockFile}, slices.Sorted(maps.Keys(w.known))...) {
 		if err := safefile.Writable(w.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("%w: correct the owner, the permissions or the mount", err)
 		}
 	}
 	entries, _ := os.ReadDir(w.name) // it is readable, so an error says nothing about the next Open
 	for _, entry := range entries {
-		if entry.Name() == successorFile {
-			return fmt.Errorf("%s says that the cluster was recovered as another one: if so, stop the old members", w.path(successorFile))
+		name := entry.Name()
+		if name == successorFile {
+			return fmt.Errorf("%s says that the cluster was recovered as another one: if so, stop the old members", w.path(name))
 		}
-		if w.isStray(entry) {
-			return fmt.Errorf("%s would be taken for a part of the log: move that away", w.path(entry.Name()))
+		if _, own := w.known[name]; isLogFile(name) && !own || entry.IsDir() && (name == lockFile || isLeftover(name)) {
+			return fmt.Errorf("%s would be taken for a part of the log: move that away", w.path(name))
 		}
 	}
 	if w.log.Full() || lacksSpace(w.name, w.log.segmentSize) {
@@ -122,21 +138,4 @@ func (w *watchedDirectory) checkUsable() error {
 		return errors.New("a file of the log is corrupt: wait until a new snapshot has replaced it")
 	}
 	return nil
-}
-
-// isStray reports whether somebody else has created something under a name that the log uses.
-func (w *watchedDirectory) isStray(entry fs.DirEntry) bool {
-	name := entry.Name()
-	_, isSegment := segmentNumber(name)
-	_, isSnapshot := snapshotIndex(name)
-	if !isSegment && !isSnapshot {
-		return entry.IsDir() && (name == lockFile || isLeftover(name))
-	}
-	w.mutex.Lock()
-	defer w.mutex.Unlock()
-	if _, own := w.expected[name]; own {
-		return false
-	}
-	_, err := w.root.Lstat(name) // the log may have removed it since it was listed
-	return err == nil
 }

@@ -158,13 +158,6 @@ func TestWatchReservesALostSegmentAgain(t *testing.T) {
 	})
 }
 
-func TestWatchRefusesAnIdentityThatLinksToNothing(t *testing.T) {
-	w := &watchedLog{t: t, parent: t.TempDir()}
-	w.shell("mkdir link; ln -s ../unmounted link/identity")
-	_, _, err := w.openAgain()
-	require.ErrorIs(t, err, os.ErrNotExist)
-}
-
 func TestWatchReportsTheLossOfAClaim(t *testing.T) {
 	w := newWatchedLog(t)
 	require.NoError(t, w.Close())
@@ -201,7 +194,7 @@ func TestWatchGoesOnWithoutItsDirectory(t *testing.T) {
 		w.churn()
 		w.requireLost("directory was deleted")
 	}
-	require.Less(t, len(w.directory.(*watchedDirectory).expected), 8)
+	require.Less(t, len(w.directory.(*watchedDirectory).known), 8)
 	require.NoError(t, w.Close())
 	require.Equal(t, "link\n", w.shell("ls"))
 }
@@ -276,9 +269,12 @@ func TestWatchKeepsDirectWrites(t *testing.T) {
 
 func TestWatchAcceptsAnotherInodeOnlyForAClosedFile(t *testing.T) {
 	w := newWatchedLog(t)
+	require.NoError(t, errors.Join(w.Check()))
 	w.shell("for f in data/snapshot-* data/*1.segment; do cp -p $f copy; mv copy $f; done")
 	require.NoError(t, errors.Join(w.Check()))
 	w.shell("cp -p data/*2.segment copy; mv copy data/*2.segment")
+	w.requireLost("2.segment was replaced")
+	w.write(8)
 	w.requireLost("2.segment was replaced")
 	w.shell("cp -p data/identity copy; mv copy data/identity")
 	w.requireLost("identity was replaced")

@@ -163,7 +163,7 @@ func (s *serveFlags) serve(config daemon.Config) error {
 			fmt.Sprintf("lockd member add %d=%s --incarnation %016x", config.Member, config.Members[config.Member], node.Incarnation()))
 	}
 	if s.clientTLS != nil { // a member that listens at a name advertises the IP address that it has bound
-		s.clientTLS.Require(s.advertisedHosts(node.ClientAddress(), node.HTTPAddress()))
+		s.clientTLS.Require(hostsOf(cmp.Or(s.advertise, node.ClientAddress()), cmp.Or(s.advertiseHTTP, node.HTTPAddress())))
 	}
 	go s.renewals.follow(hangups, node, config.Logger)
 	announceStart(config.Logger)
@@ -285,16 +285,12 @@ func (s *serveFlags) secureClients(c *daemon.Config) error {
 	if err != nil {
 		return err
 	}
-	files.Require(s.advertisedHosts(c.ClientAddress, c.HTTPAddress), x509.ExtKeyUsageServerAuth)
+	// --check doesn't ask for the host of http-listen, whose default is a loopback address that few certificates have.
+	files.Require(hostsOf(cmp.Or(s.advertise, c.ClientAddress), s.advertiseHTTP), x509.ExtKeyUsageServerAuth)
 	c.ClientTLS = files.Server()
 	c.HTTPTLS = c.ClientTLS
 	s.clientTLS = files
 	return nil
-}
-
-// advertisedHosts returns the hosts that clients are given, if the member listens at these addresses.
-func (s *serveFlags) advertisedHosts(grpc, http string) []string {
-	return hostsOf(cmp.Or(s.advertise, grpc), cmp.Or(s.advertiseHTTP, http))
 }
 
 // hostsOf leaves out empty and wildcard addresses, which nobody dials.

@@ -161,6 +161,13 @@ func TestOnlyCheckDoubtsACertificateThatLacksTheHostOfAProxy(t *testing.T) {
 	require.NotContains(t, got.out, "ok:")
 }
 
+func TestCheckDoesNotAskForTheHostOfHTTPListen(t *testing.T) {
+	m := newMemberFiles(t)
+	m.set("client-cert: $CONFIG_DIR/cert.pem", "client-key: $CONFIG_DIR/key.pem", "http-listen: 127.0.0.77:7402")
+	got := lockd(nil, m.arguments("--check")...)
+	require.Contains(t, got.out, "ok: member 1 would start", got.errors)
+}
+
 func TestCheckCreatesNothingAndOnlyMentionsANearExpiry(t *testing.T) {
 	m := newMemberFiles(t)
 	m.certify(m.authority, time.Hour)

@@ -21,7 +21,7 @@ func (d *drill) checkLoss(l *loss, stored *raft.Stored) {
 		return
 	}
 	if l.lastHit != 0 && l.lastHit < l.files.last().segment {
-		// Damage to a sealed segment costs nothing if the rest is a whole log, as it is if a snapshot covers that segment.
+		// Damage to a sealed segment costs nothing if the rest is a whole log, as it is if a snapshot covers it.
 		want := d.latest().on(&stored.Snapshot)
 		if want.equal(found) {
 			return

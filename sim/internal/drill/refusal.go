@@ -57,8 +57,8 @@ func (d *drill) refuses(want error, damaged string) {
 	operations, open := d.disk.Operations()+len(d.leftovers()), d.watch.open
 	_, _, err := wal.Open(d.watch, d.options)
 	checkError("Open", err, want, damaged)
-	const directorySync = 1
-	if d.disk.Operations() > operations+directorySync || d.watch.open != open {
+	const fsyncs = 2 // of the directory and of the identity
+	if d.disk.Operations() > operations+fsyncs || d.watch.open != open {
 		violated("Open changes the directory or keeps a file open, though it returns %v", err)
 	}
 }
