@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"lockd/schedule"
 	"lockd/sim/draw"
 )
@@ -80,14 +82,25 @@ func (n *nemesis) restartWithoutLeader(a *attack) {
 	}
 }
 
-// loseFiles takes files away from a member. Nobody hears the leader afterwards, so the member may have to decide
-// whether one that lags is elected.
+// loseFiles takes files away from a member. A loss that goes unnoticed does harm only if the member then helps to elect
+// one that lags. So every other attack only makes a follower lag, and nobody hears the leader after a loss.
 func (n *nemesis) loseFiles(a *attack) bool {
+	w, leader := n.world, n.world.leader()
+	if a.Number%2 == 1 {
+		others := slices.DeleteFunc(slices.Clone(w.members), func(m *member) bool { return m == leader || m == a.member })
+		if leader == nil || len(others) == 0 {
+			return false
+		}
+		lagging := draw.Pick(a.draws, others...)
+		w.TellFault("server %d does not hear server %d, which leads", lagging.id, leader.id)
+		n.muteMember(schedule.LostFile, leader, 1<<lagging.place, 4*n.drawOutage(a.draws))
+		return true
+	}
 	if !a.member.LoseFiles(a.draws) {
 		return false
 	}
-	if leader := n.world.leader(); leader != nil {
-		n.world.TellFault("nobody hears server %d, which leads", leader.id)
+	if leader != nil && leader != a.member {
+		w.TellFault("nobody hears server %d, which leads", leader.id)
 		n.muteMember(schedule.LostFile, leader, ^uint64(0), 4*n.drawOutage(a.draws))
 	}
 	return true

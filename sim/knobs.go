@@ -208,11 +208,10 @@ func (k *knobs) drawCopying(c Config) {
 	}
 }
 
-// drawLostFiles lets members lose files in half of the runs of two profiles in which their disks rot. A loss that goes
-// unnoticed does harm only while another member lags, so members are also cut off.
+// drawLostFiles lets members lose files in half of the runs of two profiles in which their disks rot.
 func (k *knobs) drawLostFiles(c Config) {
 	if d := draw.New(c.Seed, "lost files"); (c.Profile == Disks || c.Profile == Swarm) && k.Enabled[schedule.BitRot] && d.Chance(draw.Million/2) {
-		k.enable(d, []time.Duration{second, 3 * second, 10 * second}, schedule.LostFile, schedule.Isolation)
+		k.enable(d, []time.Duration{second, 3 * second}, schedule.LostFile)
 	}
 }
 

@@ -36,8 +36,8 @@ func (i Identity) Formed() bool { return i.Cluster != ClusterID{} }
 // storedIdentity is the content of identityFile.
 type storedIdentity struct {
 	Identity
-	tip     tip
-	oneCopy bool // the file is an old one
+	tip    tip
+	uneven bool // the file has one copy, as old ones do, or a crash has left two different ones
 }
 
 // identityFile holds one sector, twice: no other member has its content, so one copy may be corrupted. The file is
@@ -153,7 +153,7 @@ func readIdentity(directory FS) (storedIdentity, *DamageError, bool, error) {
 		return storedIdentity{}, nil, false, err
 	}
 	identity, damaged, err := decodeIdentity(file)
-	identity.oneCopy = len(file) != identitySize
+	identity.uneven = len(file) != identitySize || !bytes.Equal(file[:sectorSize], file[sectorSize:])
 	return identity, damaged, true, err
 }
 

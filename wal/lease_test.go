@@ -77,6 +77,20 @@ func TestALeaseThatFindsNoRoomIsPromisedLater(t *testing.T) {
 	require.Equal(t, time.Minute, leaseOf(t, directory))
 }
 
+// Otherwise the lease that Open has returned would be lost with the first copy.
+func TestOpenEvensOutCopiesThatACrashHasLeftDifferent(t *testing.T) {
+	directory := newDisk(1)
+	log := formed(t, directory)
+	before := imageOf(t, directory)["identity"]
+	require.NoError(t, promise(log, 1, time.Second))
+	torn := imageOf(t, directory)
+	copy(torn["identity"][disk.SectorSize:], before)
+	directory = torn.disk(t)
+	require.Equal(t, time.Second, leaseOf(t, directory))
+	directory.FlipBit("identity", 8*20)
+	require.Equal(t, time.Second, leaseOf(t, directory))
+}
+
 // Both copies of the identity have the lease. A salvage reads a directory with a lease as it does one without.
 func TestALeaseIsInBothCopies(t *testing.T) {
 	for sector := range int64(2) {

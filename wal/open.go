@@ -103,7 +103,7 @@ func (l *Log) openIdentity(options Options, files files) error {
 		l.tip = identity.tip
 	}
 	err = files.removeLeftovers(l.directory)
-	if err == nil && (damaged != nil || identity.oneCopy) {
+	if err == nil && (damaged != nil || identity.uneven) {
 		l.damagedIdentity = damaged
 		return l.setIdentity(identity.Identity)
 	}

@@ -62,7 +62,7 @@ func (l *Log) openIdentityFile() (err error) {
 }
 
 // overwriteIdentity writes the identity in place, which takes one fsync, and on ext4 and XFS no free space. A crash
-// leaves each copy old or new, and either will do until this has returned.
+// leaves each copy old or new. Either will do, since nothing was acknowledged, and Open makes them the same again.
 func (l *Log) overwriteIdentity(identity Identity, t tip) error {
 	_, err := l.identityFile.WriteAt(encodeIdentity(storedIdentity{Identity: identity, tip: t}), 0)
 	if err == nil {

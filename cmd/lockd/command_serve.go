@@ -285,8 +285,9 @@ func (s *serveFlags) secureClients(c *daemon.Config) error {
 	if err != nil {
 		return err
 	}
-	// --check doesn't ask for the host of http-listen, whose default is a loopback address that few certificates have.
-	files.Require(hostsOf(cmp.Or(s.advertise, c.ClientAddress), s.advertiseHTTP), x509.ExtKeyUsageServerAuth)
+	// HTTP listens on loopback by default, which few certificates name. --check must not warn of that.
+	http := slices.DeleteFunc(hostsOf(cmp.Or(s.advertiseHTTP, c.HTTPAddress)), isLoopback)
+	files.Require(append(hostsOf(cmp.Or(s.advertise, c.ClientAddress)), http...), x509.ExtKeyUsageServerAuth)
 	c.ClientTLS = files.Server()
 	c.HTTPTLS = c.ClientTLS
 	s.clientTLS = files

@@ -161,7 +161,7 @@ func TestOnlyCheckDoubtsACertificateThatLacksTheHostOfAProxy(t *testing.T) {
 	require.NotContains(t, got.out, "ok:")
 }
 
-func TestCheckDoesNotAskForTheHostOfHTTPListen(t *testing.T) {
+func TestCheckDoesNotAskForALoopbackHostOfHTTP(t *testing.T) {
 	m := newMemberFiles(t)
 	m.set("client-cert: $CONFIG_DIR/cert.pem", "client-key: $CONFIG_DIR/key.pem", "http-listen: 127.0.0.77:7402")
 	got := lockd(nil, m.arguments("--check")...)
