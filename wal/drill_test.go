@@ -128,7 +128,7 @@ func (d *directoryDrill) restart() {
 	}
 	d.run.Note("the member restarts")
 	require.NoError(d.t, d.Close())
-	d.operate(draw.Pick(d.Draws, "", "mv data/identity .; ln -s ../identity data"))
+	d.operate(draw.Pick(d.Draws, "", "[ -L data/identity ] || { mv data/identity .; ln -s ../identity data; }"))
 	var err error
 	d.Log, _, err = d.openAgain()
 	require.NoError(d.t, err)
