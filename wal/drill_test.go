@@ -161,7 +161,7 @@ func (d *directoryDrill) compareWithRestart() {
 	d.run.Note("  the check says: %v", alarm)
 	require.True(d.t, alarm == nil || d.harmed, "a false alarm")
 
-	d.shell("cp -RP data crashed")
+	d.shell("cp -RP data crashed; rm crashed/identity; cp data/identity crashed") // a link would share the file
 	crashed := filepath.Join(d.parent, "crashed")
 	defer os.RemoveAll(crashed)
 	peeked, refusal := Peek(OS(crashed), Options{Member: 1})
