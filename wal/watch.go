@@ -38,7 +38,7 @@ type watchedDirectory struct {
 	log    *Log
 
 	mutex sync.Mutex             // held while a name changes, so that Check sees no half of a change
-	known map[string]fs.FileInfo // the files as they were last found intact; nil: discarded or replaced
+	known map[string]fs.FileInfo // the files as they were last found intact; nil: discarded or harmed
 }
 
 // holdDirectory locks the directory itself, which keeps a second process out after lockFile was deleted. Not every file

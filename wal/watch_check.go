@@ -86,12 +86,12 @@ func (w *watchedDirectory) checkFile(name string, size int64, isOpen bool) error
 		return fmt.Errorf("the data file %s was deleted or renamed", name)
 	case !exists || err != nil: // an error, such as a lack of descriptors, proves nothing
 		return nil
+	}
 	// FUSE, SMB and overlayfs may give a closed file another inode number, but not another modification time.
-	case known == nil || !os.SameFile(info, known) && (isOpen || !info.ModTime().Equal(known.ModTime())):
-		w.known[name] = nil
-		return fmt.Errorf("the data file %s was replaced", name)
-	case info.Size() < max(size, known.Size()):
-		return fmt.Errorf("the data file %s was truncated", name)
+	same := known != nil && (os.SameFile(info, known) || !isOpen && info.ModTime().Equal(known.ModTime()))
+	if !same || info.Size() < max(size, known.Size()) {
+		w.known[name] = nil // for good, because later records may bring the file back to its size
+		return fmt.Errorf("the data file %s was replaced or cut short", name)
 	}
 	w.known[name] = info
 	return nil

@@ -280,6 +280,14 @@ func TestWatchAcceptsAnotherInodeOnlyForAClosedFile(t *testing.T) {
 	w.requireLost("identity was replaced")
 }
 
+func TestWatchRemembersAnEmptiedSegmentThatRecordsHaveFilledAgain(t *testing.T) {
+	w := newWatchedLog(t)
+	w.shell(": >data/" + segmentName(2))
+	w.requireLost("2.segment was replaced or cut short")
+	w.write(8)
+	w.requireLost("2.segment was replaced or cut short")
+}
+
 func TestWatchForgetsAFileThatIsPutBack(t *testing.T) {
 	w := newWatchedLog(t)
 	w.shell("mv data/*2.segment .")
