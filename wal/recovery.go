@@ -177,7 +177,7 @@ func (r *recovery) readAfterGap(at place, h header, content []byte) {
 	}
 	if record, ok := decodeRecord(body, nil); ok {
 		r.afterGap.add(r, at, first, record)
-		at.segment.last = max(at.segment.last, record.last())
+		at.segment.lastAfterGap = max(at.segment.lastAfterGap, record.last())
 	}
 }
 

@@ -32,7 +32,7 @@ func readLog(directory FS, files files, tip tip) (*recovery, *DamageError, error
 // only a tip that was saved after a segment can tell that the segment holds no claim.
 func (r *recovery) firstUncovered() uint32 {
 	for _, s := range r.segments {
-		if s.last > r.newestSnapshot && (r.rewritten == nil || s.number >= r.rewritten.number) {
+		if max(s.last, s.lastAfterGap) > r.newestSnapshot && (r.rewritten == nil || s.number >= r.rewritten.number) {
 			return min(s.number, r.tip.segment)
 		}
 	}

@@ -22,6 +22,8 @@ type segment struct {
 	// last is the highest index that any of its records mentions. Once a durable snapshot covers that index, nobody
 	// needs the segment.
 	last raft.Index
+	// lastAfterGap is the same for the records that recovery has read after a gap, which may be an unfinished tail.
+	lastAfterGap raft.Index
 	// damaged: a scrub has found damage. Guarded by Log.sealedMutex.
 	damaged bool
 }
