@@ -30,7 +30,7 @@
 //	0000000000000001.segment   records, in sectors; see sector.go and record.go
 //	snapshot-00000000000000a0  a snapshot, by its index; the two newest are kept
 //	successor                  the cluster that goes on in place of this one; Open refuses from then on
-//	log.incomplete             left by 0.5.0 when the end of the log was taken away in use; Open refuses
+//	log.incomplete             left by 0.5.0 if a running member lost the end of its log; Open refuses
 //	*.new                      being written; deleted by the next Open
 //	LOCK                       locked by the process that has the directory
 //

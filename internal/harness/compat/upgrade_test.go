@@ -55,6 +55,21 @@ func TestReleasedBinaryIsUpgradedUnderLoadAndThenRevokes(t *testing.T) {
 	})
 }
 
+// The other two members keep the cluster version at that of the release.
+func TestReleasedBinaryCanBeInstalledAgain(t *testing.T) {
+	forEachBinary(t, func(t *testing.T, released build) {
+		members := startMixed(t, threeOf(released))
+		traffic, changed := startTraffic(t, members), members.Members[0]
+		for _, next := range []build{currentBuild(t), released, currentBuild(t)} {
+			members.upgrade(changed, next)
+			members.makeLeader(members.through(currentBuild(t)), changed)
+			traffic.awaitGrants(t)
+		}
+		traffic.finish(t)
+		require.Empty(t, changed.Deaths())
+	})
+}
+
 func canRevoke(released build) bool {
 	version := filepath.Base(released.directory)
 	return version != "0.1.0" && version != "0.2.0"
