@@ -75,6 +75,8 @@ func startGuarded(t *testing.T, members int, options []client.Option, configure 
 	g.Server = lockdtest.New(t, members, append([]func(*daemon.Config){withRules}, configure...)...).StartAll()
 	if g.Network != nil {
 		g.options = append(g.options, client.WithDialer(g.Dial))
+	} else {
+		g.AwaitNewestVersion()
 	}
 	return g
 }
