@@ -75,7 +75,6 @@ func (i *localIssuer) issue(file, id string) string {
 }
 
 func TestAccessSurvivesARotationOfKeysAndAnOutageOfTheirAddress(t *testing.T) {
-	t.Parallel()
 	releasedBinaries(t) // only the lane has all clients
 	current, issuer := currentBuild(t), startIssuer(t)
 	issuer.publish("first")
@@ -107,7 +106,6 @@ func TestAccessSurvivesARotationOfKeysAndAnOutageOfTheirAddress(t *testing.T) {
 }
 
 func TestAccessSurvivesAnUpgradeThatLeavesAMemberWithoutKeys(t *testing.T) {
-	t.Parallel()
 	released, current, issuer := releasedBuild(t, "0.4.0"), currentBuild(t), startIssuer(t)
 	issuer.publish("first")
 	c := startSecured(t, released, issuer.rules())

@@ -37,7 +37,6 @@ func kindsBeforeRules(t *testing.T) []holderKind {
 }
 
 func TestAccessRulesAreTurnedOnAfterAnUpgradeUnderLoad(t *testing.T) {
-	t.Parallel()
 	kinds := kindsBeforeRules(t)
 	for name, turnOn := range map[string]func(*workload){"report first": reportThenEnforce, "at once": enforceAtOnce} {
 		t.Run(name, func(t *testing.T) {
@@ -109,7 +108,6 @@ func (w *workload) requireOwners() {
 }
 
 func TestAccessRulesSurviveAMemberWithoutThemAndAreTurnedOff(t *testing.T) {
-	t.Parallel()
 	kinds := kindsBeforeRules(t)
 	c := startSecured(t, currentBuild(t), enforcing)
 	w, bare := c.startWorkload(kinds), c.Members[0]
@@ -213,7 +211,6 @@ func (w *workload) turnRulesOff() {
 }
 
 func TestAccessIsDeniedToReleasedClientsPromptlyAndNotAsBusy(t *testing.T) {
-	t.Parallel()
 	kinds := kindsBeforeRules(t)
 	c := startSecured(t, currentBuild(t), enforcing)
 	_, err := c.commands.acquire("team/taken", "")
@@ -247,7 +244,6 @@ func (c *securedCluster) requireDenial(kind holderKind, name, explanation string
 }
 
 func TestAccessDeniedToARenewalExtendsNoLease(t *testing.T) {
-	t.Parallel()
 	kinds := kindsBeforeRules(t)
 	t.Run("no identity", func(t *testing.T) {
 		denyRenewals(t, kinds, func(int) string { return "neither a client certificate nor a credential" }, "--client-ca=")
