@@ -138,5 +138,10 @@ func securedCluster(ctx context.Context, binary, folder string) (c *Cluster, tru
 		}))
 	}
 	c.members().Secure(identity)
+	for _, n := range c.Nodes {
+		// A short stall of the disk must not change the leader: a balancer that serves only the leader would have no
+		// member until its next check, and curl does not retry.
+		n.addFlags("--election-timeout", "1s")
+	}
 	return c, identity.Trust, c.start(ctx)
 }
