@@ -41,6 +41,9 @@ func TestWrongLocksAreDescribed(t *testing.T) {
 			if want.proxied {
 				flags = append(flags, proxying(redis.Endpoints...)...)
 			}
+			if flaw == "late-expiry" {
+				flags = append(flags, "--clients=60") // or the round may end before the one message that convicts it
+			}
 			answers, output := try(t, driver, flags...)
 			t.Log(output)
 			require.Equal(t, want.no, with(answers, "no"))
