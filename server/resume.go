@@ -54,7 +54,7 @@ func (s *Server) resume(c *call, r Resume) {
 	}
 	token, waits := s.machine.FindAcquire(r.Acquire.Name, r.Place, r.Acquire.Session)
 	if token == 0 && !waits {
-		s.reply(c, s.resumeResult(r, lockfsm.Canceled, 0))
+		s.cancelResumed(c, r)
 		return
 	}
 	orphaned := s.orphans.unclaimed[r.Place]
@@ -71,6 +71,16 @@ func (s *Server) resume(c *call, r Resume) {
 	default:
 		s.reply(c, s.resumeResult(r, lockfsm.OK, token))
 	}
+}
+
+// cancelResumed answers an Acquire that neither waits nor holds its lock. It may have been granted and revoked. Its
+// caller has not heard of that grant and can't give it back, so the lock would stand idle for the session's TTL.
+func (s *Server) cancelResumed(c *call, r Resume) {
+	if grant := s.grantAt(r.Acquire, r.Place); grant.Revocation != nil && grant.Session == r.Acquire.Session {
+		s.withdrawResumed(c, r)
+		return
+	}
+	s.reply(c, s.resumeResult(r, lockfsm.Canceled, 0))
 }
 
 func (s *Server) resumeResult(r Resume, status lockfsm.Status, token lockfsm.Token) lockfsm.Result {

@@ -79,6 +79,32 @@ func TestAResumedWaitThatWasGrantedMeanwhileIsToldItsSeat(t *testing.T) {
 	require.Equal(t, granted.Token, granted.Current)
 }
 
+func TestAResumedWaitThatWasGrantedAndRevokedMeanwhileLeavesNothing(t *testing.T) {
+	for name, shape := range map[string]lockfsm.Shape{"lock": lockfsm.Exclusive, "semaphore": lockfsm.Seats(2)} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, 3)
+			others, bare := acquire(c.open(time.Minute), 0, "door"), acquire(c.open(time.Minute), 0, "door")
+			others.Shape, bare.Shape = shape, shape
+			held := c.result(others)
+			if shape != lockfsm.Exclusive {
+				held = c.result(others)
+			}
+			waiting := c.send(c.leader(), bare)
+			c.settle()
+			c.depose()
+			c.result(lockfsm.Release{Name: "door", Token: held.Token})
+			require.Positive(t, c.ask(c.leader(), lockfsm.Revoke{Name: "door", Token: held.Token + 1}).(Revoked).Left)
+
+			resumed := c.send(c.leader(), Resume{Acquire: bare, Place: c.places[waiting]})
+			c.until(func() bool { return c.answers[resumed] != nil })
+			require.Equal(t, lockfsm.Canceled, c.answers[resumed].(lockfsm.Result).Status)
+			bare.Wait = 0
+			require.Equal(t, lockfsm.OK, c.result(bare).Status, "the new Acquire must not wait behind the revoked grant")
+			require.Equal(t, lockfsm.OK, c.result(lockfsm.Renew{Sessions: []lockfsm.SessionID{bare.Session}}).Status)
+		})
+	}
+}
+
 func TestAWaitThatIsNotResumedIsWithdrawn(t *testing.T) {
 	c := newCluster(t, 3)
 	held, bare, behind := c.queue()
