@@ -13,10 +13,11 @@ import (
 type unnumbered struct {
 	withdrawnIn map[lockfsm.Place]raft.Term // the term of the first Withdraw
 	told        map[lockfsm.Place]bool      // a script was told of the grant
+	revoked     map[lockfsm.Place]bool      // the Withdraw has found a revoked grant
 }
 
 func newUnnumbered() unnumbered {
-	return unnumbered{withdrawnIn: map[lockfsm.Place]raft.Term{}, told: map[lockfsm.Place]bool{}}
+	return unnumbered{map[lockfsm.Place]raft.Term{}, map[lockfsm.Place]bool{}, map[lockfsm.Place]bool{}}
 }
 
 // CheckScriptAnswer checks what a script is told about its Acquire: a grant is sent or taken back, never both, and a
@@ -47,6 +48,9 @@ func (j *Judge) checkWithdrawal(withdraw lockfsm.Withdraw, term raft.Term) {
 	}
 	if j.unnumbered.withdrawnIn[withdraw.Place] == 0 {
 		j.unnumbered.withdrawnIn[withdraw.Place] = term
+		j.unnumbered.revoked[withdraw.Place] = slices.ContainsFunc(j.applied.Events, func(e lockfsm.Event) bool {
+			return e.Place == withdraw.Place && e.Revocation != nil
+		})
 	}
 	j.hit(probe.WaitWithdrawn)
 }
@@ -86,13 +90,14 @@ func (m *process) hasCallerAt(place lockfsm.Place) bool {
 }
 
 // checkResumed checks the answer to a call that has resumed a wait. The first such call at a new leader keeps its place
-// if it comes within an election timeout.
+// if it comes within an election timeout, unless it was granted and revoked meanwhile.
 func (j *Judge) checkResumed(m *process, c *call, r server.Resume, result lockfsm.Result) {
 	if result.Status == lockfsm.OK && (result.Session != r.Acquire.Session || result.Place != r.Place) {
 		j.fail(Reply, "server %d answers the resumed wait of session %d at place %d with %s", m.id, r.Acquire.Session, r.Place, j.describe(result))
 	}
 	inTime := c.firstResume && r.Place < lockfsm.Place(m.firstEntry) && m.Now() < m.electedAt+m.ElectionTimeout()
-	if result.Status == lockfsm.Canceled && inTime && j.unnumbered.withdrawnIn[r.Place] == m.Status().Term && j.waitedUntil(r.Place, m.firstEntry) {
+	withdrawn := j.unnumbered.withdrawnIn[r.Place] == m.Status().Term && !j.unnumbered.revoked[r.Place]
+	if result.Status == lockfsm.Canceled && inTime && withdrawn && j.waitedUntil(r.Place, m.firstEntry) {
 		j.fail(Reason, "server %d withdraws the wait at place %d, which its caller has resumed in time", m.id, r.Place)
 	}
 	if result.Status == lockfsm.OK {
