@@ -37,7 +37,13 @@ func newTrio(t *testing.T) *trio {
 // serve starts all nodes with the directories below the one given.
 func (c *trio) serve(data string) {
 	for i := range c.processes {
-		c.processes[i] = c.prepare(i, filepath.Join(data, strconv.Itoa(i+1))).run()
+		p := c.prepare(i, filepath.Join(data, strconv.Itoa(i+1))).run()
+		c.processes[i] = p
+		c.t.Cleanup(func() {
+			if c.t.Failed() {
+				c.t.Logf("standard error of member %d: %s", i+1, &p.Errors)
+			}
+		})
 	}
 }
 

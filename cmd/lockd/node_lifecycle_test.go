@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"lockd/internal/harness/fixture"
+	"lockd/internal/harness/testbed"
 	"lockd/internal/product/certificates"
-	"lockd/trials"
 	"lockd/wal"
 )
 
@@ -160,8 +160,9 @@ func TestADirectoryInUseIsNamed(t *testing.T) {
 // freeAddresses are not in use at the moment. The system does not give them out by itself, so other tests don't take
 // them before the node listens.
 func freeAddresses(t *testing.T, count int) []string {
-	addresses, err := trials.FreeAddresses(count)
+	addresses, release, err := testbed.ReserveAddresses(count) // the tests of other packages look for ports too
 	require.NoError(t, err)
+	t.Cleanup(release)
 	return addresses
 }
 
