@@ -88,7 +88,9 @@ func (w *watchedDirectory) checkFile(name string, size int64, isOpen bool) error
 		return nil
 	}
 	// FUSE, SMB and overlayfs may give a closed file another inode number, but not another modification time.
-	same := known != nil && (os.SameFile(info, known) || !isOpen && info.ModTime().Equal(known.ModTime()))
+	// Nothing keeps a symbolic link open, so a file that replaces it may get its inode number.
+	same := known != nil && info.Mode().Type() == known.Mode().Type() &&
+		(os.SameFile(info, known) || !isOpen && info.ModTime().Equal(known.ModTime()))
 	if !same || info.Size() < max(size, known.Size()) {
 		w.known[name] = nil // for good, because later records may bring the file back to its size
 		return fmt.Errorf("the data file %s was replaced or cut short", name)
