@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"maps"
 	"os"
 	"slices"
@@ -14,41 +13,39 @@ import (
 )
 
 func init() {
-	clienthook.WithClock = func(clock func() time.Duration) any { return Option(func(s *settings) { s.clock = clock }) }
-	clienthook.WithObserver = func(observe func(string) clienthook.Observer) any {
-		return Option(func(s *settings) { s.follow = observe })
-	}
-	clienthook.WithRegistration = func(options any, register func(any)) any {
-		return Option(func(s *settings) {
-			owner := s.owner
-			for _, option := range options.([]Option) {
-				option(s)
+	clienthook.Installed = clienthook.Hooks[Client, Session, Option, MutexOption]{
+		WithClock: func(clock func() time.Duration) Option { return func(s *settings) { s.clock = clock } },
+		WithObserver: func(observe func(string) clienthook.Observer) Option {
+			return func(s *settings) { s.follow = observe }
+		},
+		WithRegistration: func(options []Option, register func(*Client)) Option {
+			return func(s *settings) {
+				owner := s.owner
+				for _, option := range options {
+					option(s)
+				}
+				if owner != clienthook.DefaultOwner(os.Args[0]) {
+					s.owner = owner // an earlier option of the program
+				}
+				s.register = register
 			}
-			if owner != clienthook.DefaultOwner(os.Args[0]) {
-				s.owner = owner // an earlier option of the program
+		},
+		WithCredentialOf: func(c *Client) Option { return func(s *settings) { s.credential = c.settings.credential } },
+		YieldAtLimits:    func(m *Mutex) { m.yieldsAlways = true },
+		AwaitRoomForSet:  (*Client).awaitRoomForSet,
+		NoticeExpiry:     (*Client).noticeExpiry,
+		Connections: func(c *Client) (all []grpc.ClientConnInterface) {
+			for _, l := range c.links[:len(c.endpoints)] {
+				all = append(all, l.connection)
 			}
-			s.register = register
-		})
-	}
-	clienthook.WithCredentialOf = func(c any) any {
-		return Option(func(s *settings) { s.credential = c.(*Client).settings.credential })
-	}
-	clienthook.YieldAtLimits = MutexOption(func(m *Mutex) { m.yieldsAlways = true })
-	clienthook.AwaitRoomForSet = func(ctx context.Context, c any, size int, err error, retry int) error {
-		return c.(*Client).awaitRoomForSet(ctx, size, err, retry)
-	}
-	clienthook.NoticeExpiry = func(c any) ([]uint64, bool) { return c.(*Client).noticeExpiry() }
-	clienthook.Connections = func(c any) (all []grpc.ClientConnInterface) {
-		for _, l := range c.(*Client).links[:len(c.(*Client).endpoints)] {
-			all = append(all, l.connection)
-		}
-		return all
-	}
-	clienthook.Denial = func(s any) error {
-		if denial := s.(*Session).denial.Load(); denial != nil {
-			return denial
-		}
-		return nil
+			return all
+		},
+		Denial: func(s *Session) error {
+			if denial := s.denial.Load(); denial != nil {
+				return denial
+			}
+			return nil
+		},
 	}
 }
 
@@ -63,7 +60,7 @@ func (a *attempt) report(step clienthook.Step, reason error) {
 	}
 }
 
-// noticeExpiry implements clienthook.NoticeExpiry.
+// noticeExpiry implements clienthook.Hooks.NoticeExpiry.
 func (c *Client) noticeExpiry() (lost []uint64, open bool) {
 	c.mutex.Lock()
 	sessions := slices.Collect(maps.Keys(c.sessions))

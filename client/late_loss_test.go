@@ -33,7 +33,8 @@ func TestGrabFailsIfItsSessionIsLostDuringTheLastRenewal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := clienttest.Start(t)
 		var paused atomic.Int64 // no timer notices this time
-		clock := clienthook.WithClock(func() time.Duration { return boottime.Now() + time.Duration(paused.Load()) }).(client.Option)
+		hooks := clienthook.Get[client.Client, client.Session, client.Option, client.MutexOption]()
+		clock := hooks.WithClock(func() time.Duration { return boottime.Now() + time.Duration(paused.Load()) })
 		pause := aroundCalls(func(_ *lockdv1.RenewSessionRequest, call func() error) error {
 			defer paused.Add(int64(time.Hour))
 			return call()

@@ -44,7 +44,7 @@ type settings struct {
 
 	observer func(context.Context, Observation)    // or nil
 	follow   func(name string) clienthook.Observer // nil outside of simulations
-	register func(client any)                      // likewise
+	register func(*Client)                         // likewise
 
 	clock          func() time.Duration
 	timerInterval  time.Duration

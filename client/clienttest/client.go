@@ -13,6 +13,8 @@ import (
 	"lockd/lockfsm"
 )
 
+var hooks = clienthook.Get[client.Client, client.Session, client.Option, client.MutexOption]()
+
 // process is the network and the clock that a client would have if it ran on a machine of its own.
 type process struct {
 	network network
@@ -22,7 +24,7 @@ type process struct {
 func (p *process) clock() time.Duration { return boottime.Now() + time.Duration(p.paused.Load()) }
 
 func (p *process) options() []client.Option {
-	return []client.Option{client.WithDialer(p.network.dial), clienthook.WithClock(p.clock).(client.Option)}
+	return []client.Option{client.WithDialer(p.network.dial), hooks.WithClock(p.clock)}
 }
 
 // Client returns a new client, which is closed at the end of the test. It has its own connections and its own clock, so
@@ -59,7 +61,7 @@ func (c *Cluster) Expire(holder *client.Client) {
 	p := c.processOf(holder)
 	defer c.turn.take()()
 	p.paused.Add(int64(lockfsm.MaxTTL))
-	sessions, open := clienthook.NoticeExpiry(holder)
+	sessions, open := hooks.NoticeExpiry(holder)
 	if !open {
 		c.t.Fatal("clienttest: Expire of a client that is closed: call Expire before Close")
 	}

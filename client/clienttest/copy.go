@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"lockd/client"
-	"lockd/internal/product/clienthook"
 )
 
 // Copy is one process of the program under test, with a client and a machine of its own. It is safe for concurrent use.
@@ -45,19 +44,18 @@ func (b *broadcast) send() {
 func (c *Copy) name() string { return fmt.Sprint("c", c.Number) }
 
 func (c *Copy) ownOptions() []client.Option {
-	return []client.Option{client.WithOwner(c.name()), clienthook.WithObserver(c.observe).(client.Option)}
+	return []client.Option{client.WithOwner(c.name()), hooks.WithObserver(c.observe)}
 }
 
 // Dialer returns the option for a program that makes its own client: client.New(t.Endpoints(), c.Dialer()). That client
 // has the copy's network and clock, so faults hit it like Copy.Client, and it is closed when the copy exits.
 func (c *Copy) Dialer() client.Option {
-	return clienthook.WithRegistration(append(c.ownOptions(), c.process.options()...), func(made any) {
-		own := made.(*client.Client)
+	return hooks.WithRegistration(append(c.ownOptions(), c.process.options()...), func(own *client.Client) {
 		c.run.Cleanup(func() { _ = own.Close() }) // it may be made after the exit
 		c.run.mutex.Lock()
 		defer c.run.mutex.Unlock()
 		c.clients = append(c.clients, own)
-	}).(client.Option)
+	})
 }
 
 func (c *Copy) currentClients() []*client.Client {

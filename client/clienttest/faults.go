@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"lockd/internal/harness/bubble"
-	"lockd/internal/product/clienthook"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/schedule"
@@ -188,7 +187,7 @@ func (f fault) expireHolder() {
 		f.run.story.highlight("%s is paused beyond its lease %s", a.victim.name(), a.moment)
 		a.victim.process.paused.Add(cmp.Or(f.Amount, int64(lockfsm.MaxTTL)))
 		for _, one := range a.victim.currentClients() {
-			clienthook.NoticeExpiry(one)
+			hooks.NoticeExpiry(one)
 		}
 		f.resume(a)
 	}

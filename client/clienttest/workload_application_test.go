@@ -53,7 +53,7 @@ func (w *workload) newApplication(machine *Copy, number int, ttl time.Duration) 
 	}
 	options := append(w.identity(machine.name()), client.WithOwner(a.owner), client.WithDialer(machine.host.Dial),
 		client.WithObserver(recordObservation),
-		clienthook.WithObserver(a.observe).(client.Option), clienthook.WithClock(clock).(client.Option))
+		hooks.WithObserver(a.observe), hooks.WithClock(clock))
 	endpoints := w.cluster.Endpoints()
 	switch {
 	case d.Below(3) == 0:

@@ -14,7 +14,6 @@ import (
 
 	"lockd/client"
 	"lockd/cmd/lockd/internal/supervise"
-	"lockd/internal/product/clienthook"
 )
 
 func newLock(environment []string) *cobra.Command {
@@ -141,7 +140,7 @@ func runSupervised(command *supervise.Command, reached *client.Client, held *hel
 			return fail(exitLost, "the lock %q was %v; %s", name, revoked.Revocation, fate)
 		}
 		// The command is ended before the lease is, so the lock's context may not name a cause yet.
-		cause = cmp.Or(cause, clienthook.Denial(held.session))
+		cause = cmp.Or(cause, hooks.Denial(held.session))
 		return fail(exitLost, "the lock %q was lost: %s; %s", name, explainLoss(lost, ttl, cause), fate)
 	}
 	if errors.Is(err, supervise.ErrWatchdogKilled) {

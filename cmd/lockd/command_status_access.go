@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"lockd/client"
-	"lockd/internal/product/clienthook"
 	"lockd/internal/product/overview"
 	"lockd/server"
 	"lockd/wire/lockdv1"
@@ -23,7 +22,7 @@ var accessSentences = map[overview.Mode]string{
 
 // askOverview asks the endpoints that have told their status, until one answers. It returns nil if there is none.
 func (s clusterStatus) askOverview(ctx context.Context, reached *client.Client) (whole *lockdv1.OverviewResponse, err error) {
-	for i, connection := range clienthook.Connections(reached) {
+	for i, connection := range hooks.Connections(reached) {
 		if node := s.Nodes[i]; whole == nil && node.Error == "" && node.Access != overview.Missing && node.Removed == 0 {
 			whole, err = lockdv1.NewOperationsClient(connection).Overview(ctx, &lockdv1.OverviewRequest{})
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"lockd/client"
-	"lockd/internal/product/clienthook"
 	"lockd/internal/product/commandline"
 	"lockd/internal/product/webproxy"
 )
@@ -53,7 +52,7 @@ func servePage(ctx context.Context, command *cobra.Command, reached *client.Clie
 	}
 	secret := rand.Text()
 	page := &http.Server{
-		Handler: webproxy.New(secret, clienthook.Connections(reached)), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute,
+		Handler: webproxy.New(secret, hooks.Connections(reached)), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute,
 	}
 	context.AfterFunc(ctx, func() { _ = page.Close() }) // Serve tells of an error
 	say(command, "open this address in a browser; Ctrl-C stops serving it")

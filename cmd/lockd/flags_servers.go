@@ -20,6 +20,8 @@ import (
 	"lockd/internal/product/commandline"
 )
 
+var hooks = clienthook.Get[client.Client, client.Session, client.Option, client.MutexOption]()
+
 // defaultEndpoints are where `lockd dev` serves.
 var defaultEndpoints = addresslist.Split(addresslist.Dev)
 
@@ -67,7 +69,7 @@ func (f *serverFlags) dial(options ...client.Option) (*client.Client, error) {
 		}))
 	}
 	if f.dialed != nil {
-		options = append(options, clienthook.WithCredentialOf(f.dialed).(client.Option))
+		options = append(options, hooks.WithCredentialOf(f.dialed))
 	} else if f.credentialFile != "" {
 		options = append(options, client.WithCredentialFile(f.credentialFile))
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"lockd/client"
-	"lockd/internal/product/clienthook"
 	"lockd/internal/product/commandline"
 	"lockd/internal/product/lockset"
 )
@@ -43,7 +42,7 @@ func takeLocks(servers *serverFlags, request *lockRequest, reached *client.Clien
 			return held, err
 		}
 		if !errors.Is(err, errPartLost) {
-			if err := clienthook.AwaitRoomForSet(waiting, reached, len(names), err, retry); err != nil {
+			if err := hooks.AwaitRoomForSet(reached, waiting, len(names), err, retry); err != nil {
 				return nil, err
 			}
 		}
@@ -69,7 +68,7 @@ func takeOnce(ctx context.Context, servers *serverFlags, request *lockRequest, r
 	}
 	held, options := &heldLocks{session: session}, request.options()
 	if len(names) > 1 {
-		options = append(options, clienthook.YieldAtLimits.(client.MutexOption))
+		options = append(options, hooks.YieldAtLimits)
 	}
 	for _, name := range names {
 		held.mutexes = append(held.mutexes, session.Mutex(name, options...))

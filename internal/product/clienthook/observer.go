@@ -13,6 +13,3 @@ const (
 
 // Observer follows one request, whose token is zero until it is granted. It may block only at Returning.
 type Observer func(step Step, token uint64, reason error)
-
-// WithObserver returns a client.Option that makes the client call observe for each request for a lock.
-var WithObserver func(observe func(name string) Observer) any
