@@ -3,12 +3,12 @@ import { AsyncResource } from "node:async_hooks";
 import { runIsolated } from "./callbacks.js";
 import type { Channel, Operation } from "./channel.js";
 import { Now, steady } from "./clock.js";
-import { errorOf, LockError, messageOf, Revoked, subjectOf } from "./errors.js";
+import { errorOf, LockError, messageOf, type Revocation, Revoked } from "./errors.js";
 import { Lease } from "./lease.js";
-import type { News, Request } from "./messages.js";
+import { type News, type Request, subjectOf } from "./messages.js";
 import { onAbort } from "./signals.js";
 import type { Stopwatch } from "./stopwatch.js";
-import type { Grant, Lock, LockOptions, LockSet, Revocation } from "./types.js";
+import type { Grant, Lock, LockOptions, LockSet } from "./types.js";
 
 /** "expired" means that the lease is over, and the worker has yet to say why. */
 type State = "waiting" | "abandoned" | "held" | "expired" | "lost" | "released";

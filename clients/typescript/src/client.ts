@@ -11,8 +11,8 @@ import {
 } from "./arguments.js";
 import { runIsolated } from "./callbacks.js";
 import { Channel } from "./channel.js";
-import { errorOf } from "./errors.js";
-import type { Problem, Request } from "./messages.js";
+import { errorOf, type Problem } from "./errors.js";
+import type { Request } from "./messages.js";
 import { Directory } from "./names.js";
 import { CLIENT_KEYS, checkKeys, type Keys, LOCK_KEYS, SET_KEYS, WATCH_KEYS } from "./options.js";
 import { findConfig, findCredential, findSettings } from "./settings.js";

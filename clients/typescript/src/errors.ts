@@ -1,7 +1,19 @@
-import type { Problem, Request } from "./messages.js";
-import type { Revocation } from "./types.js";
-
 export type Code = "busy" | "lost" | "refused" | "unavailable";
+
+export interface Problem {
+  code: Code;
+  detail: string;
+  /** The refusal is for want of an identity or a right. */
+  denied?: boolean;
+}
+
+/** Who took a grant from its holder, and why. */
+export interface Revocation {
+  by: string;
+  reason: string;
+  /** The maximum time, if its end revoked the grant. `by` and `reason` are empty then. */
+  atMostMs?: number;
+}
 
 /** A lock was not granted or was lost, or a query failed. Decide by `code`; the message is for people. */
 export class LockError extends Error {
@@ -48,11 +60,6 @@ Denied.prototype.name = "Denied";
 /** Returns the error for a problem with `subject`. */
 export function errorOf(subject: string, { code, detail, denied }: Problem): LockError {
   return denied ? new Denied(`${subject}: ${detail}`) : new LockError(code, `${subject}: ${detail}`);
-}
-
-/** Returns what messages call a lock or a set. */
-export function subjectOf({ name, names }: Pick<Request, "name" | "names">): string {
-  return names ? `[${names.join(", ")}]` : name;
 }
 
 /** Returns the message of anything that was thrown. */

@@ -4,6 +4,7 @@ import { Client } from "./client.js";
 import { holder, lock, lockAll, using, usingAll, watch } from "./defaults.js";
 import { Denied, LockError, Revoked } from "./errors.js";
 
+export type { Revocation } from "./errors.js";
 export type {
   ClientOptions,
   Grant,
@@ -14,7 +15,6 @@ export type {
   LockSetOptions,
   Observation,
   Options,
-  Revocation,
   Watch,
   WatchEvent,
   WatchOptions,

@@ -1,7 +1,7 @@
 // What the caller's thread and the worker send to each other. All of it is plain data that has been validated.
 
-import type { Code } from "./errors.js";
-import type { Holder, Revocation } from "./types.js";
+import type { Problem, Revocation } from "./errors.js";
+import type { Holder } from "./types.js";
 
 export type Pem = { text: string } | { path: string };
 
@@ -42,11 +42,9 @@ export interface Request {
   value: string;
 }
 
-export interface Problem {
-  code: Code;
-  detail: string;
-  /** The refusal is for want of an identity or a right. */
-  denied?: boolean;
+/** Returns what messages call a lock or a set. */
+export function subjectOf({ name, names }: Pick<Request, "name" | "names">): string {
+  return names ? `[${names.join(", ")}]` : name;
 }
 
 /** A command for one client's scheduler. The last two say that the callers' event loop is blocked, and runs again. */

@@ -1,4 +1,4 @@
-import type { LockError } from "./errors.js";
+import type { LockError, Revocation } from "./errors.js";
 
 type Pem = string | Uint8Array;
 
@@ -120,14 +120,6 @@ export interface Holder {
   seat: number;
   /** How many hold the lock, including this one. */
   holders: number;
-}
-
-/** Who took a grant from its holder, and why. */
-export interface Revocation {
-  by: string;
-  reason: string;
-  /** The maximum time, if its end revoked the grant. `by` and `reason` are empty then. */
-  atMostMs?: number;
 }
 
 export interface WatchOptions {

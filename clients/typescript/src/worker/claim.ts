@@ -1,14 +1,13 @@
 import type { Instant } from "../clock.js";
+import type { Problem, Revocation } from "../errors.js";
 import type { Lease } from "../lease.js";
-import type { Problem, Request } from "../messages.js";
-import type { Revocation } from "../types.js";
+import type { Request } from "../messages.js";
 import { Timer } from "./agenda.js";
 import type { Context } from "./context.js";
 import type { Job, Trip } from "./job.js";
 import { type Answer, batchOption, holdItem, type Item, NONE, onGrid, patienceMs, RETRY_MS } from "./protocol.js";
 import type { Ending } from "./releases.js";
-import type { Services } from "./services.js";
-import { type Claimant, timedOut, Waiter } from "./waiter.js";
+import { type Claimant, type Services, timedOut, Waiter } from "./waiter.js";
 
 /** A shorter wait would end before the servers could be asked. */
 const MIN_WAIT_MS = 50;

@@ -1,8 +1,9 @@
 // The calls of docs/reference/clients.md and docs/reference/batches.md. A proxy may answer with anything, so all
 // responses are checked.
 
+import type { Revocation } from "../errors.js";
 import type { Request } from "../messages.js";
-import type { Holder, Revocation } from "../types.js";
+import type { Holder } from "../types.js";
 
 export const NONE = "0";
 export const MAX_ITEMS = 256;

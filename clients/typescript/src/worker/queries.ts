@@ -1,4 +1,4 @@
-import type { Problem } from "../messages.js";
+import type { Problem } from "../errors.js";
 import type { Holder } from "../types.js";
 import { Timer } from "./agenda.js";
 import type { Context } from "./context.js";

@@ -1,5 +1,4 @@
-import { subjectOf } from "../errors.js";
-import type { Request } from "../messages.js";
+import { type Request, subjectOf } from "../messages.js";
 import { Timer } from "./agenda.js";
 import type { Context } from "./context.js";
 import type { Dispatcher } from "./dispatcher.js";

@@ -11,9 +11,8 @@ import { Members } from "./members.js";
 import type { Reply } from "./protocol.js";
 import { Queries } from "./queries.js";
 import { Releases } from "./releases.js";
-import type { Services } from "./services.js";
 import { Spares } from "./spares.js";
-import type { Waiter } from "./waiter.js";
+import type { Services, Waiter } from "./waiter.js";
 
 /** After this time without work, the scheduler offers to be dropped. */
 const IDLE_MS = 30_000;

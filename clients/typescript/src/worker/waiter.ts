@@ -1,9 +1,12 @@
 import type { Instant } from "../clock.js";
-import type { Problem, Request } from "../messages.js";
+import type { Problem } from "../errors.js";
+import type { Request } from "../messages.js";
 import { Timer } from "./agenda.js";
 import type { Context } from "./context.js";
+import type { Dispatcher } from "./dispatcher.js";
+import type { Holders } from "./holders.js";
 import type { Job, Lane, Trip } from "./job.js";
-import { type Line, MAX_SINGLE_PLACES } from "./line.js";
+import { type Line, type Lines, MAX_SINGLE_PLACES } from "./line.js";
 import { Outage } from "./outage.js";
 import {
   type Answer,
@@ -19,7 +22,8 @@ import {
   patienceMs,
   RETRY_MS,
 } from "./protocol.js";
-import type { Services } from "./services.js";
+import type { Releases } from "./releases.js";
+import type { Spares } from "./spares.js";
 
 /** For how long a caller that does not wait for its lock retries failures, which is enough for a failover. */
 const MAX_TRY_MS = 5000;
@@ -32,6 +36,20 @@ const MIN_SET_ATTEMPTS = 10;
 /** The codes of DEFERRED at which it helps to give back tickets: those of any name, or only those of the same. */
 const CLIENT_LIMITS = ["QUOTA", "MEMORY_LIMIT", "TOO_MANY_SESSIONS"];
 const OTHER_LIMITS = ["TOO_MANY_LOCKS", "TOO_MANY_WAITERS"];
+
+/** What the claims of one client and their waiters work with. */
+export interface Services {
+  context: Context;
+  dispatcher: Dispatcher;
+  releases: Releases;
+  spares: Spares;
+  lines: Lines<Waiter>;
+  holders: Holders;
+  /** Is called when a claim has reported its end. */
+  forget(id: number): void;
+  /** Is called when a caller has failed to take its grant. */
+  onBlocked(): void;
+}
 
 /** The claim for which a waiter asks. It stops the waiter when it is told of an outcome. */
 export interface Claimant {
