@@ -509,6 +509,14 @@ def test_an_exit_withdraws_the_waiters_which_ask_again_if_the_process_lives_on(b
     assert ticket.accepted
 
 
+@pytest.mark.parametrize("wait", [None, 0])
+def test_a_second_exit_does_not_delay_a_withdrawn_caller(bench, wait):
+    bench.acquire(wait=wait)
+    for bench.now in 0, 5:
+        bench.scheduler.exit(lambda: None, bench.now)
+    assert (names(bench.next_call()), bench.now) == (["a"], 10)
+
+
 # Queries.
 
 

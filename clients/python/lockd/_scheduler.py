@@ -655,7 +655,7 @@ class Scheduler:
 
     def _withdraw_all(self, tickets: list[Ticket], now: float) -> None:
         for ticket in reversed(tickets):  # so that no turn passes
-            asks = ticket.phase is Phase.WAITING and (ticket.request.wait == 0 or ticket.queue)
+            asks = ticket.phase is Phase.WAITING and not ticket.withdrawn and (ticket.request.wait == 0 or ticket.queue)
             if asks or (ticket.phase is Phase.HELD and self._take_back(ticket)):
                 self._withdraw(ticket, now)
 
