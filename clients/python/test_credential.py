@@ -15,7 +15,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import lockd
-from lockd import _credential, _feed, _http, _network, _queries, _reactor, _scheduler, _spares
+from lockd import _credential, _feed, _http, _network, _queries, _reactor
+from lockd._scheduler import denials, explanations, spares
 from lockd._settings import Address, CredentialFile
 from test_support import HANG, MockHandler, MockMember, items
 
@@ -123,7 +124,7 @@ def test_the_variable_serves_locks_queries_and_watches(server, file, monkeypatch
 
 @pytest.mark.parametrize(("content", "says"), [(OLD, "secret:app"), ("unknown-5521", "credential")])
 def test_a_lasting_denial_has_the_sentence(app, file, content, says, caplog, monkeypatch):
-    for module in _feed, _queries, _scheduler:
+    for module in _feed, _queries, denials, explanations:
         monkeypatch.setattr(module, "DENIAL_PATIENCE", 0.2)
     caplog.set_level("DEBUG")
     rotate(file, content)
@@ -256,7 +257,7 @@ def test_a_release_for_an_earlier_identity_is_given_up_with_a_warning(app, file,
 @pytest.fixture
 def spare(app, monkeypatch):
     """Leaves the client with a spare ticket for a TTL of an hour, which does not grow old during the test."""
-    monkeypatch.setattr(_spares, "MAX_IDLE", 3600)
+    monkeypatch.setattr(spares, "MAX_IDLE", 3600)
     for _ in range(2):
         app.lock("app/a", ttl=3600).acquire().release()
 
@@ -277,7 +278,7 @@ def test_spares_give_way_at_a_quota(server, app, spare):
 
 
 def test_clients_in_a_loop_share_a_quota_of_one_session(server, app, file, monkeypatch):
-    monkeypatch.setattr(_spares, "MAX_IDLE", 3600)
+    monkeypatch.setattr(spares, "MAX_IDLE", 3600)
     server.limit_app(sessions=1)
     with lockd.Client(server.url, credential_file=file) as second:
         for client in app, app, app, second, second, second, app:

@@ -13,7 +13,6 @@ from unittest import mock
 import pytest
 
 import lockd
-from lockd._scheduler import Scheduler
 from lockd._waiters import AsyncioWaiter, wake_all
 from lockd.testing import dev_cluster
 from test_support import HANG, run_program
@@ -72,7 +71,7 @@ def test_many_tasks_wait_for_many_names(client, name):
 
 
 def test_plain_locks_work_with_servers_that_lack_the_second_version(client, name, monkeypatch):
-    monkeypatch.setattr("lockd._outbox.encode_batch", lambda *_, **__: ("/v9/hold", "{}"))
+    monkeypatch.setattr("lockd._scheduler.items.encode_batch", lambda *_, **__: ("/v9/hold", "{}"))
     with client.lock(name, ttl=12.5, value="v") as lock:
         assert (client.holder(name).token, client.holder(name).value) == (lock.token, "v")
         with pytest.raises(lockd.Busy):
@@ -182,7 +181,7 @@ def test_the_callback_of_an_async_lock_runs_on_its_loop(member):
 def test_a_crash_of_the_background_thread_loses_its_locks_and_nothing_more(member):
     losses = queue.Queue()
     lock = lockd.lock("a", on_lost=losses.put).acquire()
-    with mock.patch.object(Scheduler, "_begin", side_effect=MemoryError):
+    with mock.patch("lockd._scheduler.order._ask", side_effect=MemoryError):
         with pytest.raises(lockd.Unavailable, match="MemoryError"):
             lockd.lock("b").acquire()
         assert "MemoryError" in str(losses.get(timeout=HANG)) and not lock.held

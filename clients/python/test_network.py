@@ -94,7 +94,7 @@ def test_a_resolver_that_hangs_delays_no_other_lock(member, monkeypatch):
         return resolve(host, *rest)
 
     monkeypatch.setattr("_socket.getaddrinfo", hang)
-    monkeypatch.setattr("lockd._scheduler.LOOKUP_PATIENCE", 1)
+    monkeypatch.setattr("lockd._scheduler.outages.LOOKUP_PATIENCE", 1)
     with pytest.raises(lockd.Unavailable, match="no answer from the resolver"):
         lockd.lock("a", ttl=1, urls=f"localhost:{member.server_port}").acquire()
     with lockd.lock("b"):

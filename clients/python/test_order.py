@@ -5,7 +5,7 @@ import random
 import pytest
 
 import lockd
-from lockd import _outbox
+from lockd._scheduler import dispatcher
 from test_support import Bench, answer_item, items, taken, waits
 
 
@@ -58,7 +58,7 @@ def test_what_a_later_caller_gets_before_an_earlier_one_is_given_back(bench, fir
     bench.answer(bench.call(), first_state, second_state)
     bench.now += 0.1
     assert cancelled(bench.serve(taken)) == {early}
-    assert first.queued and second.queued and not second.accepted
+    assert first.place.is_queued and second.place.is_queued and not second.accepted
 
 
 def test_the_callers_after_one_that_loses_its_place_queue_again(bench):
@@ -114,7 +114,7 @@ def test_a_place_counts_although_its_call_was_repeated_elsewhere(bench):
     bench.respond(bench.call(), 429)
     bench.call()
     bench.answer(slow, "WAITING")
-    assert ticket.queued
+    assert ticket.place.is_queued
 
 
 def test_old_servers_are_asked_without_an_order(bench):
@@ -133,9 +133,9 @@ def test_a_grant_of_an_old_server_counts_when_the_fallback_has_just_ended(bench)
     bench.respond(bench.call(), 404)
     for ticket, call in enumerate(bench.calls(), 1):
         bench.respond(call, 200, {"state": "WAITING", "ticket": str(ticket)})
-    bench.now = _outbox.FALLBACK - 1
+    bench.now = dispatcher.FALLBACK - 1
     _, call = bench.calls()
-    bench.now = _outbox.FALLBACK
+    bench.now = dispatcher.FALLBACK
     bench.respond(call, 200, {"state": "HELD", "ticket": "2", "token": "9", "leaseMs": 600_000})
     assert later.accepted
 
@@ -181,7 +181,7 @@ class Servers:
 @pytest.mark.parametrize("seed", range(100))
 def test_the_order_survives_failed_reordered_and_cut_calls_and_lost_tickets(seed, monkeypatch):
     rng, bench = random.Random(seed), Bench()
-    monkeypatch.setattr(_outbox, "MAX_ITEMS", rng.choice([2, 3, 256]))
+    monkeypatch.setattr("lockd._scheduler.items.MAX_ITEMS", rng.choice([2, 3, 256]))
     servers, unexecuted, answers, waiters, calls_left = Servers(rng), [], {}, [], 40
     while calls_left or waiters:
         event = rng.random()
@@ -265,7 +265,7 @@ def test_waiters_queue_again_in_their_order_when_their_loop_runs(bench, sign):
     else:
         bench.release(expected.pop(1))
     asked = [item["ticket"] for item in bench.serve(taken) if "ticket" in item and item.get("name") == "a"]
-    assert list(dict.fromkeys(asked)) == [ticket.id for ticket in expected] and other.queued
+    assert list(dict.fromkeys(asked)) == [ticket.id for ticket in expected] and other.place.is_queued
 
 
 def test_a_limit_goes_on_while_a_loop_stands_still(bench):

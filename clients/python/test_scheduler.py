@@ -8,7 +8,7 @@ import pytest
 
 import lockd
 from lockd._queries import Query
-from lockd._timers import Timers
+from lockd._scheduler.timers import Timers
 from test_support import Bench, host, items, names, taken, waits
 
 # Calls.
@@ -254,7 +254,7 @@ def test_a_spare_that_has_expired_is_replaced(bench):
 def test_the_memory_of_owners_is_limited(bench):
     for number in range(1000):
         bench.release(bench.acquire(owner=str(number)))
-    assert len(bench.scheduler._spares._last_use) == 256
+    assert len(bench.scheduler._context.spares._last_use) == 256
 
 
 # Members.
@@ -597,6 +597,7 @@ def test_under_random_events_every_caller_is_woken_and_nothing_remains(seed):
     while bench.flying or bench.next_calls():
         respond_at_random(bench, bench.flying[0], rng)
     assert all(releases) and all(ticket.caller.woken and len(ticket.caller.losses) <= 1 for ticket in tickets)
-    assert bench.scheduler.is_idle() and not bench.scheduler._spares._count
-    assert not bench.scheduler._turns._queues and not bench.scheduler._turns._crowded
-    assert not bench.scheduler._holders and not bench.scheduler._outbox._parked
+    context = bench.scheduler._context
+    assert bench.scheduler.is_idle() and not context.spares.all()
+    assert not context.lines._lines and not context.lines._of and not context.lines._crowded
+    assert not context.holders and not context.dispatcher._parked

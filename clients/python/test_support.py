@@ -18,8 +18,8 @@ from lockd._names import directory_of
 from lockd._protocol import Response
 from lockd._request import make_request, make_set_request
 from lockd._scheduler import Scheduler
+from lockd._scheduler.ticket import Caller, Ticket
 from lockd._settings import Settings, parse_addresses
-from lockd._ticket import Caller, Ticket
 from lockd.testing import dev_cluster
 
 HANG = 60  # seconds after which a wait counts as a failure

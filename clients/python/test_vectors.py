@@ -7,7 +7,8 @@ import sys
 import pytest
 
 import lockd
-from lockd import _outbox, _system
+from lockd import _system
+from lockd._scheduler import dispatcher
 from test_support import Bench, host, items
 
 VECTORS = json.loads((pathlib.Path(__file__).resolve().parents[1] / "vectors.json").read_text())
@@ -131,7 +132,7 @@ def applies_to_v2(vector):
 
 @pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: vector["name"])
 def test_v1(vector, monkeypatch):
-    monkeypatch.setattr(_outbox, "FALLBACK", float("inf"))
+    monkeypatch.setattr(dispatcher, "FALLBACK", float("inf"))
     V1Script(vector).play()
 
 

@@ -8,7 +8,7 @@ import re
 import pytest
 
 import lockd
-from lockd._turns import MAX_PLACES
+from lockd._scheduler.line import MAX_PLACES
 from test_support import host, items, waits
 
 SHAPES = {"exclusive": {}, "seats": {"seats": 2}, "readers": {"shared": True}}
@@ -91,10 +91,10 @@ class Quota:
 def test_each_caller_has_a_place_up_to_a_bound_and_later_ones_follow_in_order(bench):
     tickets = [bench.acquire(**SHAPES[shape]) for shape in list(SHAPES) * 400]
     serve(bench, Quota(10_000))
-    assert [ticket.queued for ticket in tickets] == [True] * MAX_PLACES + [False] * 200
+    assert [ticket.place.is_queued for ticket in tickets] == [True] * MAX_PLACES + [False] * 200
     bench.release(tickets[7])
     serve(bench, Quota(10_000))
-    assert [ticket.queued for ticket in tickets[MAX_PLACES:]] == [True] + [False] * 199
+    assert [ticket.place.is_queued for ticket in tickets[MAX_PLACES:]] == [True] + [False] * 199
 
 
 def test_the_newest_callers_leave_room_at_a_quota_and_return_in_their_order(bench):
@@ -102,10 +102,10 @@ def test_the_newest_callers_leave_room_at_a_quota_and_return_in_their_order(benc
     serve(bench, quota)
     bench.now += 1
     assert {item.get("action") for item in serve(bench, quota)} == {None, "CANCEL"}
-    assert [ticket.queued for ticket in tickets] == [True] * 6 + [False] * 94 and quota.room == 4
+    assert [ticket.place.is_queued for ticket in tickets] == [True] * 6 + [False] * 94 and quota.room == 4
     bench.release(tickets[0])  # places must grow without a grant, too, or callers with deadlines could starve
     serve(bench, quota)
-    assert [ticket.queued for ticket in tickets[1:]] == [True] * 7 + [False] * 92
+    assert [ticket.place.is_queued for ticket in tickets[1:]] == [True] * 7 + [False] * 92
 
 
 def test_the_waiters_of_one_name_leave_room_for_another_name(bench):
@@ -116,7 +116,7 @@ def test_the_waiters_of_one_name_leave_room_for_another_name(bench):
     serve(bench, quota)
     bench.now += 1
     serve(bench, quota)
-    assert other.accepted and sum(ticket.queued for ticket in waiters) == 9
+    assert other.accepted and sum(ticket.place.is_queued for ticket in waiters) == 9
 
 
 def test_few_callers_of_a_name_ask_an_old_server_so_that_other_names_get_a_socket(bench):

@@ -13,8 +13,8 @@ from ._errors import Error, Lost
 from ._log import logger
 from ._reactor import Cluster, current_reactor
 from ._request import Request
+from ._scheduler.ticket import Caller, Ticket
 from ._system import now, start_thread
-from ._ticket import Caller, Ticket
 from ._waiters import Waiter, blocking_waiter, task_waiter
 
 E = TypeVar("E", bound=Error)
@@ -59,7 +59,7 @@ class Claim(Caller):
         """
         self._answered_at = now()
         if error := self.ticket.error:
-            if self.ticket.withdrawn:
+            if self.ticket.was_withdrawn:
                 self.leave()  # tells the scheduler that the loop runs again
             self.ticket.left, self._block = True, None
             raise self._label(error)

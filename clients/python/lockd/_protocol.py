@@ -1,38 +1,16 @@
-"""The JSON of `/v2/hold`, `/v1/hold` and `/v1/unhold`: docs/reference/batches.md and clients.md."""
+"""An HTTP call to a member, its response, and the ways in which it can fail."""
 
 from __future__ import annotations
 
 import json
-import math
 import re
 from typing import Any, NamedTuple
 
 from ._errors import Denied, Error
-from ._events import Revocation, decode_revocation
 from ._members import Member
-from ._request import MAX_SEATS, Request
-from ._ticket import NO_ID, Phase, Ticket
 
-MAX_ITEMS = 256
-MAX_ITEM_BYTES = 64 * 1024 - 64  # of all items and their commas; the rest is for the envelope
-MAX_HINT_BYTES = 32  # that `encode_hints` adds to an item
-MAX_WAIT_MS = 86_400_000
-HINT_VERSION = 10  # the cluster version that has `waitMs` and `yields`
-
-# The codes of DEFERRED at which it helps to give tickets back.
-ROOM_CODES = ("QUOTA", "MEMORY_LIMIT", "TOO_MANY_SESSIONS", "TOO_MANY_LOCKS", "TOO_MANY_WAITERS")
-
-_quote = json.JSONEncoder().encode
 _parse = json.JSONDecoder().decode
-
 _UNKNOWN_SHAPE = re.compile('unknown field "(seats|shared|names)"')
-_REFUSALS = ("INVALID", "DEFERRED")
-_STATES = {
-    Phase.SPARE: ("WAITING", *_REFUSALS),
-    Phase.WAITING: ("WAITING", "HELD", "BUSY", "LOST", *_REFUSALS),
-    Phase.HELD: ("HELD", "LOST", *_REFUSALS),
-    Phase.ENDING: ("RELEASED", *_REFUSALS),
-}
 
 
 class Call:
@@ -95,90 +73,6 @@ class Failure(Exception):
         return Error(f"{member.address}: {self}")
 
 
-class Answer(NamedTuple):
-    """The answer for one ticket. Times are seconds from when the call was sent."""
-
-    state: str
-    id: str
-    token: int
-    lease: float
-    next: float
-    seat: int = 0
-    tokens: tuple[int, ...] = ()  # of a set
-    message: str = ""  # of a refusal
-    code: str = ""
-    denied: bool = False
-    revocation: Revocation | None = None
-    revoked_name: str = ""  # which lock of a set
-
-
-_RELEASED = Answer("RELEASED", NO_ID, 0, 0, 0)
-
-
-class Sent(NamedTuple):
-    """A ticket as it was when a call took it."""
-
-    ticket: Ticket
-    id: str
-    phase: Phase
-
-
-def encode_item(ticket: Ticket) -> str:
-    """Returns the ticket's item for `/v2/hold`, without hints. It is ASCII, so its length is its size."""
-    if not ticket.item:
-        ticket.item = _end_item(ticket) if ticket.phase is Phase.ENDING else _hold_item(ticket)
-    return ticket.item
-
-
-def _end_item(ticket: Ticket) -> str:
-    action = "CANCEL" if ticket.asked and not ticket.accepted else "RELEASE"
-    return f'{{"ticket":"{ticket.id}","action":"{action}"}}'
-
-
-def _hold_item(ticket: Ticket) -> str:
-    request = ticket.request
-    item = f'{{"names":{_quote(request.names)}' if request.names else f'{{"name":{_quote(request.name)}'
-    item += f',"ttlMs":{round(request.ttl * 1000)},"owner":{_quote(request.owner)}'
-    if ticket.id != NO_ID:
-        item += f',"ticket":"{ticket.id}"'
-    if ticket.token:
-        item += f',"token":"{ticket.token}"'
-    if request.wait == 0:
-        item += ',"noWait":true'
-    if request.value:
-        item += f',"value":{_quote(request.value)}'
-    if request.at_least:
-        item += f',"atLeastMs":{math.ceil(request.at_least * 1000)}'
-    if request.at_most:
-        item += f',"atMostMs":{math.ceil(request.at_most * 1000)}'
-    if request.seats:
-        item += f',"seats":{request.seats}'
-    if request.shared:
-        item += ',"shared":true'
-    return item + "}"
-
-
-def encode_hints(wait: float, *, yields: bool) -> str:
-    """Returns the fields of an item that may differ from call to call. `wait` is infinite if there is no limit."""
-    limit = f',"waitMs":{max(1, round(wait * 1000))}' if wait * 1000 <= MAX_WAIT_MS else ""
-    return limit + ',"yields":true' if yields else limit
-
-
-def encode_batch(tickets: list[Ticket], hints: dict[Ticket, str], *, wait: bool) -> tuple[str, str]:
-    """Returns the path and the body of a call with many tickets."""
-    items = ",".join([encode_item(t)[:-1] + hints[t] + "}" if t in hints else encode_item(t) for t in tickets])
-    return "/v2/hold", f'{{"tickets":[{items}],"wait":{"true" if wait else "false"}}}'
-
-
-def encode_single(ticket: Ticket) -> tuple[str, str]:
-    """Returns the path and the body of a call to an old server."""
-    if ticket.phase is Phase.ENDING:
-        return "/v1/unhold", json.dumps({"ticket": ticket.id})
-    request = ticket.request
-    fields = {"name": request.name, "ttl": request.ttl, "noWait": request.wait == 0, "owner": request.owner}
-    return "/v1/hold", json.dumps({**fields, "value": request.value, "ticket": ticket.id, "token": str(ticket.token)})
-
-
 def decode_object(response: Response) -> dict[str, Any]:
     """Returns the JSON object of a successful call, or raises Failure."""
     if not response.status:
@@ -190,7 +84,7 @@ def decode_object(response: Response) -> dict[str, Any]:
     if not isinstance(body, dict):
         raise Failure(f"HTTP {response.status} without a JSON object: {response.body[:80]!r}", response.status)
     if response.status != 200:
-        message = _message(body) or f"HTTP {response.status}"
+        message = message_of(body) or f"HTTP {response.status}"
         refusal = _refusal(body)
         result = refusal.get("result")
         raise Failure(
@@ -207,63 +101,5 @@ def _refusal(body: dict[str, Any]) -> dict[str, Any]:
     return details[0] if isinstance(details, list) and details and isinstance(details[0], dict) else {}
 
 
-def decode_batch(response: Response, sent: list[Sent]) -> tuple[list[Answer], str, int]:
-    """Returns the answers, the leader's address and the cluster version, or raises Failure."""
-    body = decode_object(response)
-    items, leader, version = body.get("tickets"), body.get("leader"), body.get("clusterVersion")
-    if not isinstance(items, list) or len(items) != len(sent):
-        raise Failure(f"the response does not have the {len(sent)} answers that were asked for")
-    answers = list(map(_decode_answer, items, sent))
-    return answers, leader if isinstance(leader, str) else "", version if isinstance(version, int) else 0
-
-
-def decode_single(response: Response, sent: Sent) -> Answer:
-    return _decode_answer(decode_object(response), sent)
-
-
-def _decode_answer(item: Any, sent: Sent) -> Answer:
-    request = sent.ticket.request
-    try:
-        if sent.phase is Phase.ENDING and item["state"] == "RELEASED":
-            return _RELEASED
-        state, id, token = item["state"], item.get("ticket", NO_ID), int(item.get("token", 0))
-        lease, next = item.get("leaseMs", 0) / 1000, item.get("nextMs", 0) / 1000
-        seat, tokens = _decode_grant(item, request, token) if state == "HELD" else (0, ())
-        fits = state in _STATES[sent.phase] and lease >= 0 and next >= 0
-        if state == "HELD":
-            fits = fits and id == sent.id != NO_ID and token > 0
-        elif state == "WAITING":
-            fits = fits and (id == sent.id or (sent.id == NO_ID and id.isascii() and id.isdigit() and len(id) <= 20))
-    except (LookupError, TypeError, ValueError, AttributeError, OverflowError):
-        fits = False
-    if not fits:
-        raise Failure(f"unexpected answer {item!r:.200}")
-    lease, next = min(lease, request.ttl), min(next, request.ttl / 2)
-    if state in ("WAITING", "HELD"):
-        return Answer(state, id, token, lease, next, seat, tokens)
-    message = _message(item) if state in _REFUSALS else ""
-    revocation = decode_revocation(item.get("revocation")) if state == "LOST" else None
-    revoked = item["revocation"]["name"] if revocation and item["revocation"].get("name") in request.names else ""
-    code = str(item.get("code", ""))
-    denied = state == "INVALID" and code == "DENIED"
-    return Answer(state, id, token, lease, next, seat, tokens, message, code, denied, revocation, revoked)
-
-
-def _decode_grant(item: Any, request: Request, token: int) -> tuple[int, tuple[int, ...]]:
-    """Returns the seat, and the tokens of a set. Raises an error if the grant has another shape than the request."""
-    if request.names:
-        tokens = tuple(map(int, item["tokens"])) if isinstance(item["tokens"], list) else ()
-        if len(tokens) != len(request.names) or tokens[0] != token or min(tokens) <= 0:
-            raise ValueError
-        return 0, tokens
-    if request.seats:
-        if type(item["seat"]) is not int or not 1 <= item["seat"] <= MAX_SEATS:
-            raise ValueError
-        return item["seat"], ()
-    if request.shared and int(item["place"]) <= 0:
-        raise ValueError
-    return 0, ()
-
-
-def _message(body: dict[str, Any]) -> str:
+def message_of(body: dict[str, Any]) -> str:
     return str(body.get("message") or "")[:1000]

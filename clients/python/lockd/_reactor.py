@@ -15,26 +15,23 @@ import sys
 import threading
 import traceback
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 from ._credential import Credential
 from ._log import Log
 from ._names import directory_of
 from ._network import Bell, Network, Route
 from ._protocol import Call, Response
-from ._scheduler import MAX_DRAIN_TIME, Scheduler
+from ._scheduler import Scheduler
+from ._scheduler.draining import MAX_DRAIN_TIME
 from ._settings import TLS, Settings, TLSFiles, parse_addresses
 from ._system import Worker, new_lock, now, thread_id
 from ._waiters import Waiter, wake_all
-
-if TYPE_CHECKING:
-    from ._observer import Observation
 
 
 class Cluster:
     """One client's view of the servers."""
 
-    def __init__(self, settings: Settings, observer: Callable[[Observation], object] | None = None) -> None:
+    def __init__(self, settings: Settings, observer: Callable[..., object] | None = None) -> None:
         self._settings = settings
         self.observer = observer
         self.addresses = parse_addresses(settings)

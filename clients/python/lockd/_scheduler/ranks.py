@@ -1,11 +1,9 @@
-"""Finds the waiters that can't be granted their lock yet, because one of the same client is ahead of them.
+"""For many callers of one lock: those that can't be next, because another of the client is ahead, only renew.
 
-Those only renew their tickets. If they were in the waiting call, every grant would end that call and send them again.
+If they were in the waiting call, every grant would end that call and send them again.
 """
 
-from __future__ import annotations
-
-from ._ticket import Ticket
+from .ticket import Ticket
 
 
 class Ranks:
@@ -16,7 +14,7 @@ class Ranks:
 
     def add(self, ticket: Ticket) -> None:
         if not ticket.request.shared:
-            ticket.is_behind = len(self._tickets) >= _holders(ticket)
+            ticket.place.is_behind = len(self._tickets) >= (ticket.request.seats or 1)
             self._tickets[ticket] = None
 
     def remove(self, ticket: Ticket) -> list[Ticket]:
@@ -24,16 +22,12 @@ class Ranks:
         if ticket not in self._tickets:
             return []
         del self._tickets[ticket]
-        ticket.is_behind = False
+        ticket.place.is_behind = False
         advanced = []
         for rank, each in enumerate(self._tickets):
-            if rank >= _holders(each):
+            if rank >= (each.request.seats or 1):
                 break
-            if each.is_behind:
-                each.is_behind = False
+            if each.place.is_behind:
+                each.place.is_behind = False
                 advanced.append(each)
         return advanced
-
-
-def _holders(ticket: Ticket) -> int:
-    return ticket.request.seats or 1

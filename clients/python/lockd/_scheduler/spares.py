@@ -1,14 +1,18 @@
-"""Tickets that are fetched in advance, so that a lock and its release take two calls."""
+"""For callers that take one lock after another: with a ticket that comes along with each release, two calls suffice."""
 
 from __future__ import annotations
 
 from collections import OrderedDict
 
-from ._request import Request
-from ._ticket import Ticket
+from .._request import Request
+from .ticket import Ticket
 
 MAX_SPARES = 256
 MAX_IDLE = 3.0
+
+
+def new_spare(like: Request) -> Ticket:
+    return Ticket(Request(like.name, like.ttl, None, 0, like.owner, ""), phase="spare")
 
 
 def spare_lifetime(request: Request) -> float:
@@ -20,7 +24,6 @@ class Spares:
 
     def __init__(self) -> None:
         self._by_kind: dict[tuple[float, str], list[Ticket]] = {}
-        self._count = 0
         self._last_use: OrderedDict[tuple[float, str], float] = OrderedDict()
 
     def note_use(self, request: Request, now: float) -> bool:
@@ -33,11 +36,10 @@ class Spares:
         return previous is not None and now - previous < spare_lifetime(request)
 
     def is_full(self) -> bool:
-        return self._count >= MAX_SPARES
+        return sum(map(len, self._by_kind.values())) >= MAX_SPARES
 
     def add(self, spare: Ticket) -> None:
         self._by_kind.setdefault((spare.request.ttl, spare.request.owner), []).append(spare)
-        self._count += 1
 
     def find(self, request: Request) -> Ticket | None:
         """Returns the newest spare that fits, so that a surplus grows old and is released."""
@@ -52,6 +54,5 @@ class Spares:
         spares = self._by_kind.get(kind, [])
         if spare in spares:
             spares.remove(spare)
-            self._count -= 1
             if not spares:
                 del self._by_kind[kind]

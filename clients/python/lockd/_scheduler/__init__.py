@@ -1,0 +1,209 @@
+"""Takes all tickets of one client through their lives, by the rules of docs/reference/clients.md.
+
+The scheduler does no I/O and reads no clock. It is given commands, responses and the time, and says which calls to
+make and when it wants to run again. This file routes each of them by the ticket's phase: see the table in ticket.py.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Sequence
+
+from .._errors import Error, Unavailable
+from .._members import RETRY_PAUSE, Members
+from .._protocol import Call, Failure, Response
+from .._queries import Queries, Query
+from .._settings import Address
+from . import blocked_loops, callers, draining, holder, old_servers, order, outages, quotas, releases, waiter
+from .context import Context
+from .dispatcher import HoldCall
+from .explanations import why_not
+from .items import Answer, Sent, decode_batch, decode_single
+from .probes import Probes
+from .spares import new_spare
+from .ticket import NO_ID, Ticket
+
+MIN_WAIT = 0.05  # a shorter one would end before the servers could be asked
+
+
+class Scheduler:
+    def __init__(self, addresses: Sequence[Address], log: Callable[[int, str], None]) -> None:
+        self.members = Members(addresses, log)
+        self._context = Context(self.members, log)
+        self._probes = Probes(self._context.dispatcher)
+        self._queries = Queries(self.members)
+
+    def _at(self, now: float) -> Context:
+        self._context.now = now
+        return self._context
+
+    def acquire(self, ticket: Ticket, now: float) -> None:
+        context = self._at(now)
+        blocked_loops.resume(context, ticket.caller.loop)
+        context.tickets[ticket] = None
+        ticket.move("acquire")
+        ticket.wait.limit_at = now + max(ticket.request.wait or math.inf, MIN_WAIT)
+        if context.closed or ticket.left:
+            callers.interrupt(context, ticket, "its client was closed" if context.closed else "it was released")
+        else:
+            ticket.wants_spare = context.spares.note_use(ticket.request, now)
+            order.join(context, ticket)
+
+    def resume(self, ticket: Ticket, now: float) -> None:
+        """Is for a caller that was woken, has found no grant to take, and waits again."""
+        blocked_loops.resume(self._at(now), ticket.caller.loop)
+        if ticket.error or ticket.offer:
+            ticket.caller.wake()
+
+    def release(self, ticket: Ticket, listener: Callable[[], None] | None, now: float) -> None:
+        """Ends a ticket in any phase. It is idempotent."""
+        if listener:
+            ticket.listeners.append(listener)
+        callers.release(self._at(now), ticket)
+
+    def query(self, query: Query, now: float) -> None:
+        self._queries.add(query, now)
+
+    def close(self, listener: Callable[[], None], now: float) -> None:
+        context = self._at(now)
+        context.closed = True
+        draining.start(context, listener)
+        self._queries.abort(Error, "the query has ended: its client was closed")
+        for ticket in reversed(list(context.tickets)):  # so that none asks in the place of another
+            if ticket.caller_waits or ticket.phase == "holding":
+                callers.interrupt(context, ticket, "its client was closed")
+
+    def exit(self, listener: Callable[[], None], now: float) -> None:
+        """Withdraws the waiters, whose grants would block others for a TTL. Locks that are held stay held."""
+        context = self._at(now)
+        context.exiting = True
+        draining.start(context, listener)
+        blocked_loops.withdraw_all(context, list(context.tickets))
+
+    def abort(self, why: str) -> None:
+        """Fails all callers after a crash. It relies on as little state as it can, and is the last call."""
+        for ticket in self._context.tickets:
+            if ticket.caller_waits or ticket.take_back():
+                ticket.was_withdrawn, ticket.error = ticket.phase == "withdrawn", Unavailable(why)
+            if ticket.phase == "holding" and ticket.accepted:
+                ticket.report_loss(why)
+            else:
+                ticket.move("crash")
+            ticket.call = None
+            ticket.caller.wake()
+            ticket.notify()
+        for _, listener in self._context.drains:
+            listener()
+        self._queries.abort(Unavailable, why)
+
+    def is_idle(self) -> bool:
+        context = self._context
+        return not (context.tickets or context.drains) and context.dispatcher.is_idle() and self._queries.is_idle()
+
+    def wake_at(self) -> float:
+        drain_at = self._context.drains[0][0] if self._context.drains else math.inf
+        return min(self._earliest_timer(), self._probes.wake_at, self._queries.wake_at(), drain_at)
+
+    def _earliest_timer(self) -> float:
+        context = self._context
+        return min(
+            context.renewals.earliest, context.sends.earliest, context.expiries.earliest, context.delays.earliest
+        )
+
+    def calls(self, now: float) -> list[Call]:
+        """Does what is due, and returns the calls to start. Each must be passed to `complete`, by its deadline."""
+        if now >= self._earliest_timer():
+            _run_timers(self._at(now))
+        if self._context.drains:
+            draining.finish_due(self._at(now))
+        if (calls := self._context.dispatcher.calls(now)) or now >= self._probes.wake_at:
+            calls += self._probes.calls(calls, now)
+        return [*calls, *self._queries.calls(now)]
+
+    def complete(self, call: Call, response: Response, now: float) -> None:
+        context = self._at(now)
+        if isinstance(call, HoldCall):
+            if call.lane == "probe":
+                self._probes.wake_at = -math.inf
+            _complete(context, call, response)
+        else:
+            failures = call.member.failures
+            self._queries.complete(call, response, now)
+            if call.member.failures > failures:
+                outages.evacuate(context, call.member)
+
+
+def _run_timers(context: Context) -> None:
+    while ticket := context.delays.pop(context.now):
+        if ticket.phase == "waiting":  # the next waiter must be in the waiting call when the servers end this wait
+            order.give_up_rank(context, ticket)
+            order.advance(context, ticket)
+        else:
+            ticket.notify()
+    while ticket := context.expiries.pop(context.now):
+        if ticket.caller_waits:
+            callers.give_up(context, ticket, why_not(context, ticket))
+        elif ticket.phase == "holding":
+            holder.time_out(context, ticket)
+        elif ticket.phase == "spare":
+            releases.start(context, ticket)
+        else:
+            releases.warn(context, ticket, "giving up, so it is freed when its TTL has passed")
+            releases.forget(context, ticket)
+    while ticket := context.sends.pop(context.now):
+        callers.send(context, ticket)
+    holder.renew_due(context)
+
+
+def _complete(context: Context, call: HoldCall, response: Response) -> None:
+    context.dispatcher.in_flight[call.lane].remove(call)
+    try:
+        if call.batch:
+            answers, leader, context.dispatcher.version = decode_batch(response, call.items)
+            context.members.follow(leader, context.now)
+        else:
+            answers = [decode_single(response, call.items[0])]
+    except Failure as failure:
+        if not (call.replaced or old_servers.adapt(context, call, failure)):
+            outages.failed(context, call, failure)
+        return
+    call.member.heard_at = context.now
+    if call.is_prompt:
+        context.members.note_duration(context.now - call.sent)
+    for sent, answer in zip(call.items, answers):
+        if sent.ticket.call is call:
+            sent.ticket.call = None
+            _answered(context, sent.ticket, call, answer)
+        else:
+            _answered_late(context, sent, call, answer)
+
+
+def _answered(context: Context, ticket: Ticket, call: HoldCall, answer: Answer) -> None:
+    outage = ticket.outage
+    if not answer.denied:
+        ticket.wait.denial = None
+    if answer.state == "DEFERRED":
+        outage.limit = answer.message or "a limit is reached"
+        if ticket.phase != "waiting" or not quotas.make_room(context, ticket, answer.code):
+            outages.retry(context, ticket, max(call.sent + answer.next, context.now + RETRY_PAUSE), deferred=True)
+        return
+    outage.since, outage.began, outage.limit = context.members.failures, math.inf, ""
+    if ticket.phase == "waiting":
+        waiter.answered(context, ticket, call, answer)
+    elif ticket.phase == "holding":
+        holder.answered(context, ticket, call, answer)
+    elif answer.state == "WAITING":
+        releases.keep_or_release(context, ticket, answer.id)
+    else:
+        releases.answered(context, ticket, answer)
+
+
+def _answered_late(context: Context, sent: Sent, call: HoldCall, answer: Answer) -> None:
+    """News from a call that was repeated counts, or a stream of new waiters or failures could keep it away."""
+    ticket = sent.ticket
+    is_news = answer.state != "WAITING" or (call.lane == "ask" and ticket in context.lines.of(ticket).unplaced)
+    if is_news and ticket.phase == sent.phase and ticket.id == sent.id != NO_ID:
+        context.stop_calling(ticket)
+        _answered(context, ticket, call, answer)
+    elif sent.id == NO_ID and answer.state == "WAITING":  # a new ticket, whose caller has left meanwhile
+        releases.keep_or_release(context, new_spare(ticket.request), answer.id)

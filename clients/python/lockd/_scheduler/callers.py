@@ -1,0 +1,85 @@
+"""Ends a caller's claim, and plans calls only for callers that are still there.
+
+A caller that was interrupted, or whose event loop was closed, may never post its release. Its lock must not be renewed
+for ever.
+"""
+
+import logging
+
+from .._errors import Error
+from . import blocked_loops, order, releases
+from .context import Context
+from .explanations import lease_ran_out
+from .ticket import Ticket
+
+
+def give_up(context: Context, ticket: Ticket, error: Error) -> None:
+    """Ends a wait. The caller is woken when its ID has been released, or that takes too long."""
+    ticket.was_withdrawn, ticket.error = ticket.phase == "withdrawn", error
+    ticket.listeners.append(ticket.caller.wake)
+    order.leave(context, ticket)
+    releases.start(context, ticket, "give up")
+
+
+def report_loss(context: Context, ticket: Ticket, why: str) -> None:
+    """The ticket ends only when the caller leaves. If the servers still count it, its block is protected for longer."""
+    ticket.report_loss(why)
+    context.log(logging.WARNING, str(ticket.loss_error()))
+    context.drop(ticket)
+
+
+def release(context: Context, ticket: Ticket) -> None:
+    if ticket.caller_waits or ticket.take_back():
+        give_up(context, ticket, _interrupted(ticket, "it was released"))
+    elif ticket.phase in ("holding", "lost"):
+        if ticket.phase == "holding" and ticket.lost:
+            report_loss(context, ticket, lease_ran_out(context, ticket))
+        releases.start(context, ticket)
+    elif ticket.phase != "ending" or ticket.overdue:
+        ticket.notify()
+    if ticket.was_withdrawn and not ticket.caller.is_gone():
+        blocked_loops.resume(context, ticket.caller.loop)
+
+
+def interrupt(context: Context, ticket: Ticket, why: str) -> None:
+    """Ends a wait or a hold without the caller's consent."""
+    if ticket.caller_waits or ticket.take_back():
+        give_up(context, ticket, _interrupted(ticket, why))
+        return
+    if ticket.lost or not ticket.left:  # otherwise it was released in time
+        report_loss(context, ticket, why)
+    releases.start(context, ticket)
+
+
+def _interrupted(ticket: Ticket, why: str) -> Error:
+    return Error(f"the wait for {ticket.request.title} has ended: {why}")
+
+
+def end_if_abandoned(context: Context, ticket: Ticket) -> bool:
+    if ticket.left:  # the caller was interrupted before it could post its command, or is about to post it
+        release(context, ticket)
+    elif ticket.caller.is_gone():
+        interrupt(context, ticket, "its block can never end, for example because its event loop was closed")
+    else:
+        return False
+    return True
+
+
+def send(context: Context, ticket: Ticket) -> None:
+    if ticket.phase != "ending" and end_if_abandoned(context, ticket):
+        return
+    if ticket.phase != "withdrawn":
+        context.dispatcher.submit(ticket)
+    elif context.exiting:  # the process is still there, so an exit handler may be waiting for this caller
+        blocked_loops.resume(context, ticket.caller.loop)
+    else:
+        context.sends.set(ticket, context.now + ticket.request.patience)  # only to see whether its loop was closed
+
+
+def send_at(context: Context, ticket: Ticket, at: float) -> None:
+    if ticket.phase == "holding":
+        context.renewals.set(ticket, at)
+    elif at > context.now:
+        context.sends.set(ticket, at)
+    else:
+        send(context, ticket)

@@ -1,0 +1,16 @@
+"""For clusters with access rules: a wait fails with Denied only after it has been denied for two seconds."""
+
+from .._errors import Error
+from .._members import DENIAL_PATIENCE, DENIAL_PAUSE
+from . import callers
+from .context import Context
+from .ticket import Ticket
+
+
+def deny(context: Context, ticket: Ticket, error: Error) -> None:
+    since = ticket.wait.denial[0] if ticket.wait.denial else context.now
+    ticket.wait.denial, ticket.place.is_queued = (since, error), False
+    if context.now >= since + DENIAL_PATIENCE:
+        callers.give_up(context, ticket, error)
+    else:
+        callers.send_at(context, ticket, context.now + DENIAL_PAUSE)

@@ -1,0 +1,236 @@
+"""Packs the tickets that are ready into calls, so that a process with thousands of locks makes few requests."""
+
+from __future__ import annotations
+
+import math
+from collections import OrderedDict
+from collections.abc import Iterator
+from typing import Literal, get_args
+
+from .._members import Member, Members
+from .._protocol import Call
+from . import early_ends, items
+from .line import Line, Lines
+from .ticket import NO_ID, Ticket
+
+FALLBACK = 60.0  # for how long `/v1/hold` is used after a refusal of `/v2/hold`, or shapes are kept apart
+MAX_REPLACED = 4  # waiting calls that have been replaced, and have not returned yet
+
+# Each kind of work has its own calls, so that none can starve another. "release" is for locks that callers have held,
+# for which the next holder waits, and "end" for all other tickets that end. "open" asks for IDs, and "ask" for places.
+Lane = Literal["renew", "release", "end", "ask", "open", "wait", "probe"]
+
+# The calls that a lane may have in flight to one member. What comes meanwhile goes into the next call together.
+BATCH_SLOTS: dict[Lane, int] = {"renew": 4, "release": 2, "end": 2, "ask": 2, "open": 2, "wait": 256}
+# A call of `/v1/hold` that asks for a lock may wait for it, and must not keep others from asking. Each call has
+# a socket, though, and renewals need some too: the sum is below the usual limit of 1,024 open files.
+SINGLE_SLOTS = {"renew": 16, "release": 16, "end": 16, "ask": 384, "open": 16, "wait": 384}
+MIN_SLOTS = min(MAX_REPLACED, *BATCH_SLOTS.values())
+
+
+class HoldCall(Call):
+    def __init__(self, member: Member, lane: Lane, hints: dict[Ticket, str], batch: bool, now: float, timeout: float):
+        """`hints` has the call's tickets in their order, each with what is added to its item."""
+        self.is_prompt = batch and lane != "wait"  # the server never makes it wait for a lock
+        path, body = items.encode_batch(hints, wait=not self.is_prompt) if batch else items.encode_single(*hints)
+        super().__init__(member, path, body, now, timeout)
+        self.lane = lane
+        self.batch = batch
+        self.has_hints = any(hints.values())
+        self.replaced = False
+        self.items = [items.Sent(ticket, ticket.id, ticket.phase) for ticket in hints]
+
+    def tickets(self) -> Iterator[Ticket]:
+        """Yields the tickets that still depend on this call. It is lazy, because the end of one may end others."""
+        return (sent.ticket for sent in self.items if sent.ticket.call is self)
+
+
+class Dispatcher:
+    def __init__(self, members: Members, lines: Lines) -> None:
+        self.version = 0  # of the cluster, by the latest response
+        self.in_flight: dict[Lane, list[HoldCall]] = {lane: [] for lane in get_args(Lane)}
+        self._members = members
+        self._lines = lines
+        self._ready: dict[Lane, OrderedDict[Ticket, None]] = {lane: OrderedDict() for lane in BATCH_SLOTS}
+        self._parked: dict[Ticket, None] = {}  # are ready to ask, but an earlier waiter of their name has no place yet
+        self._fallback_until = self._apart_until = -math.inf
+
+    def is_idle(self) -> bool:
+        return not any(self.in_flight.values())
+
+    def batches(self, now: float) -> bool:
+        """Returns whether the servers are taken to know `/v2/hold`."""
+        return now >= self._fallback_until
+
+    def fall_back(self, now: float) -> None:
+        self._fallback_until = now + FALLBACK
+        self._ready["ask"].update(self._parked)
+        self._parked.clear()
+
+    def keep_shapes_apart(self, now: float) -> None:
+        """Gives seats, shared locks and sets calls of their own, or a stream of them could spoil every call."""
+        self._apart_until = now + FALLBACK
+
+    def submit(self, ticket: Ticket, lane: Lane | None = None) -> Lane:
+        """Has the ticket sent with the next call of a lane, which it returns. Any answer until then is late."""
+        lane, ticket.call = lane or _lane(ticket), None
+        self._ready[lane][ticket] = None
+        return lane
+
+    def remove(self, ticket: Ticket) -> None:
+        ticket.call = None
+        for ready in filter(None, self._ready.values()):
+            ready.pop(ticket, None)
+        self._parked.pop(ticket, None)
+
+    def hurry(self, unplaced: Ticket) -> None:
+        """Repeats a ticket that has waited at once, because no answer to that call says that it has a place."""
+        if isinstance(unplaced.call, HoldCall) and unplaced.call.lane == "wait":
+            self.submit(unplaced)
+
+    def reconsider(self, line: Line) -> None:
+        """Lets the next waiter of a line ask, after an earlier one has got its place or has left."""
+        if self._parked and (first := line.first_unplaced()) and first in self._parked:
+            self._ready["ask"][first] = self._parked.pop(first)
+
+    def evacuate(self, member: Member, now: float) -> Iterator[Ticket]:
+        """Takes the tickets from the calls at a member that has failed. A request for a ticket is not idempotent.
+
+        With no other member to go to, prompt calls stay: each failure would repeat the others, without any pause.
+        """
+        can_move = member is not self._members.current
+        for call in [call for calls in self.in_flight.values() for call in calls]:
+            if call.member is member and call.batch and (can_move or call.lane == "wait"):
+                if call.lane == "wait":
+                    self._replace(call, now)
+                for ticket in call.tickets():
+                    if ticket.id != NO_ID:
+                        ticket.call = None
+                        yield ticket
+                if not any(call.tickets()):
+                    call.replaced = True  # or its failure would move the repeats again, without any pause
+
+    def calls(self, now: float) -> list[HoldCall]:
+        calls = []
+        for lane, ready in self._ready.items():
+            while ready and self._has_slot(lane, now):
+                if call := self._batch(lane, now) if self.batches(now) else self._single(lane, now):
+                    calls.append(call)
+        return calls
+
+    def _has_slot(self, lane: Lane, now: float) -> bool:
+        if len(self.in_flight[lane]) < MIN_SLOTS:
+            return True
+        # Calls that hang at a member which we have left take no slot.
+        calls = [call for call in self.in_flight[lane] if call.member is self._members.current]
+        if not self.batches(now):
+            return len(calls) < SINGLE_SLOTS[lane]
+        if lane == "wait" and sum(call.replaced for call in calls) >= MAX_REPLACED:
+            return False
+        # Nor do calls from the time of a fallback, which may be waiting for locks.
+        return sum(call.batch for call in calls) < BATCH_SLOTS[lane]
+
+    def _single(self, lane: Lane, now: float) -> HoldCall:
+        ticket, _ = self._ready[lane].popitem(last=False)
+        return self._start(lane, [ticket], now, batch=bool(ticket.request.batch_option))
+
+    def _batch(self, lane: Lane, now: float) -> HoldCall | None:
+        ready, space = self._ready[lane], items.MAX_ITEM_BYTES
+        tickets: list[Ticket] = []
+        for ticket in self._next_up(lane):
+            apart = now < self._apart_until and tickets and has_shape(tickets[0]) != has_shape(ticket)
+            if apart or len(tickets) == items.MAX_ITEMS or (size := _size(ticket)) > space:
+                break
+            del (ready if ticket in ready else self._parked)[ticket]
+            tickets.append(ticket)
+            space -= size
+        if lane == "wait":
+            tickets += self._take_over(items.MAX_ITEMS - len(tickets), space, now)
+        elif lane == "ask" and len(tickets) == 1 and self._can_wait_at_once(tickets[0]):
+            lane = "wait"  # saves a call if the lock is taken
+        return self._start(lane, tickets, now, batch=True) if tickets else None
+
+    def _next_up(self, lane: Lane) -> Iterator[Ticket]:
+        """Yields the tickets that one call may carry, in their order, and parks the others. The caller removes each."""
+        ready = self._ready[lane]
+        while ready:
+            ticket = next(iter(ready))
+            if lane != "ask" or ticket not in (unplaced := self._lines.of(ticket).unplaced):
+                yield ticket
+                continue
+            for each in unplaced:
+                self.hurry(each)
+                if each not in ready and each not in self._parked:
+                    break
+                yield each
+            if ticket in ready:
+                self._parked[ticket] = ready.pop(ticket)
+
+    def _can_wait_at_once(self, ticket: Ticket) -> bool:
+        """A limited wait needs an answer, to tell Busy from Unavailable, and so does a later waiter, to keep the order.
+
+        So do waiters that get no place of their own. A failure calls for the shorter timeout.
+        """
+        others_wait = self.in_flight["wait"] or self._ready["wait"]
+        if others_wait or ticket.request.wait is not None or ticket.outage.began != math.inf or ticket.wait.denial:
+            return False
+        line = self._lines.of(ticket)
+        return not ticket.place.is_behind and len(line.unplaced) <= 1 < line.places
+
+    def _take_over(self, count: int, space: int, now: float) -> list[Ticket]:
+        """Returns the tickets of a waiting call that fit into a new one. The server then ends the old call."""
+        for call in self.waiting_calls():
+            tickets = list(call.tickets())
+            if 0 < len(tickets) <= count and sum(map(_size, tickets)) <= space:
+                self._replace(call, now)
+                return tickets
+        return []
+
+    def waiting_calls(self) -> list[HoldCall]:
+        return [call for call in self.in_flight["wait"] if call.batch and not call.replaced]
+
+    def _replace(self, call: HoldCall, now: float) -> None:
+        call.replaced = True
+        call.deadline = min(call.deadline, now + self._members.timeout)
+
+    def _start(self, lane: Lane, tickets: list[Ticket], now: float, *, batch: bool) -> HoldCall:
+        call = self.new_call(self._members.current, lane, tickets, now, batch=batch)
+        for ticket in tickets:
+            ticket.call = call
+            ticket.place.has_asked |= lane in ("ask", "wait")
+        return call
+
+    def new_call(self, member: Member, lane: Lane, tickets: list[Ticket], now: float, *, batch: bool) -> HoldCall:
+        urgent = lane in ("renew", "release", "end")
+        timeout = min([ticket.request.patience for ticket in tickets]) / (4 if urgent else 2)
+        if batch and lane != "wait":
+            timeout = min(timeout, self._members.timeout)
+        hints = dict.fromkeys(tickets, "")
+        if batch and not urgent and self.version >= items.HINTS_VERSION:
+            hints = {ticket: "" if ticket.token else self._hints(ticket, now) for ticket in tickets}
+        call = HoldCall(member, lane, hints, batch, now, timeout)
+        self.in_flight[lane].append(call)
+        return call
+
+    def _hints(self, ticket: Ticket, now: float) -> str:
+        wait = early_ends.limit_wait(ticket, now, self._members)
+        return items.encode_hints(wait, yields=self._lines.of(ticket).first(ticket) is not ticket)
+
+
+def has_shape(ticket: Ticket) -> bool:
+    """Returns whether the ticket's item has seats, is shared, or is a set."""
+    return ticket.phase != "ending" and bool(ticket.request.shape_option)
+
+
+def _lane(ticket: Ticket) -> Lane:
+    if ticket.phase == "holding":
+        return "renew"
+    if ticket.phase != "waiting":
+        return "release" if ticket.accepted else "end"
+    if ticket.id == NO_ID:
+        return "open"
+    return "wait" if ticket.place.is_queued and not ticket.place.is_behind else "ask"
+
+
+def _size(ticket: Ticket) -> int:
+    return len(ticket.item or items.encode_item(ticket)) + items.MAX_HINT_BYTES + 1

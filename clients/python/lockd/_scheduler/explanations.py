@@ -1,0 +1,52 @@
+"""Says why a wait has ended without the lock, and why a renewal or a release has not been confirmed.
+
+A caller may skip its job after Busy, so that needs evidence that the lock was taken, and is never said once all
+members have failed. Without a denial or such evidence, a wait ends with Unavailable.
+"""
+
+from .._errors import Busy, Denied, Error, Unavailable
+from .._members import DENIAL_PATIENCE, DENIAL_PAUSE
+from .context import Context
+from .ticket import Ticket
+
+
+def why_not(context: Context, ticket: Ticket) -> Error:
+    first = context.lines.of(ticket).first(ticket)  # later waiters may have had no call of their own
+    title = ticket.request.title
+    for since, error in filter(None, (ticket.wait.denial, first.wait.denial)):
+        if context.now <= since + DENIAL_PATIENCE + DENIAL_PAUSE:
+            return Denied(*error.args)
+    if limit := _limit(first) or ("" if first.wait.was_busy else _limit(ticket)):
+        return Unavailable(f"lockd refuses {title} for now: {limit}")
+    is_taken = ticket.wait.was_busy or first.wait.was_busy or _is_held_here(context, ticket)
+    if is_taken and ticket.request.wait != 0 and not context.members.all_failed(first.outage.since):
+        return busy(ticket)
+    if ticket.phase == "withdrawn":
+        return Unavailable(f"the wait for {title} has ended while its caller's thread or event loop stood still")
+    return Unavailable(f"no lockd server answers: {context.members.problems(first.outage.since)}")
+
+
+def busy(ticket: Ticket) -> Busy:
+    return Busy(f"{ticket.request.title} is busy")
+
+
+def lease_ran_out(context: Context, ticket: Ticket) -> str:
+    return f"its lease ran out ({obstacle(context, ticket)})"
+
+
+def obstacle(context: Context, ticket: Ticket) -> str:
+    """Returns what has kept a renewal or a release from being confirmed."""
+    if ticket.outage.limit:
+        return ticket.outage.limit
+    if ticket.call or context.members.failures > ticket.outage.since:
+        return context.members.problems(ticket.outage.since)
+    return "this process was paused, or its GIL was held, for too long"
+
+
+def _limit(ticket: Ticket) -> str:
+    return ticket.outage.limit or ("" if ticket.place.is_queued else ticket.wait.restarts[2])
+
+
+def _is_held_here(context: Context, ticket: Ticket) -> bool:
+    holders = filter(None, map(context.holders.get, ticket.request.names or (ticket.request.name,)))
+    return any(holder.phase == "holding" and holder.request.excludes(ticket.request) for holder in holders)

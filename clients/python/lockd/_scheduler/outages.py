@@ -1,0 +1,73 @@
+"""Retries failed calls at the next member, so that callers ride out an election or the loss of a member.
+
+A waiter gives up with Unavailable when all members have failed and none has answered for its TTL (45 s at most). A
+holder retries until its lease runs out.
+"""
+
+from .._members import RETRY_PAUSE, Member
+from .._protocol import Failure
+from .._request import MAX_PATIENCE
+from . import callers, denials, releases
+from .context import Context
+from .dispatcher import HoldCall
+from .explanations import why_not
+from .ticket import Ticket
+
+OVERDUE_PAUSE = 0.5  # between the tries of a release that all members have failed
+LOOKUP_PATIENCE = MAX_PATIENCE  # how long a waiter is retried while a lookup is pending, however short its TTL is
+
+
+def failed(context: Context, call: HoldCall, failure: Failure) -> None:
+    if call.is_prompt and context.now >= call.deadline:
+        context.members.note_timeout(call.deadline - call.sent)
+    context.members.blame(call.member, str(failure), context.now)
+    for ticket in call.tickets():
+        ticket.call = None
+        if failure.status and not failure.is_denial:
+            ticket.wait.denial = None
+        if ticket.phase == "ending" and failure.status == 401:
+            # The servers are up, and keep the lock for its whole TTL unless a new credential comes.
+            context.expiries.set(ticket, ticket.expires_at)
+        if ticket.phase == "waiting" and failure.is_denial:
+            denials.deny(context, ticket, failure.as_error(call.member, ""))
+        elif ticket.phase == "waiting" and failure.is_final:
+            callers.give_up(context, ticket, failure.as_error(call.member, ticket.request.batch_option or "/v1/hold"))
+        else:
+            ticket.outage.limit = str(failure) if failure.status == 429 else ticket.outage.limit
+            retry(context, ticket, context.now + RETRY_PAUSE)
+    evacuate(context, call.member)
+
+
+def evacuate(context: Context, member: Member) -> None:
+    """Repeats elsewhere what is at a member that has failed, and might never tell of a grant."""
+    for ticket in context.dispatcher.evacuate(member, context.now):
+        retry(context, ticket, context.now)
+
+
+def retry(context: Context, ticket: Ticket, at: float, *, deferred: bool = False) -> None:
+    """Handles a ticket whose call has achieved nothing."""
+    outage = ticket.outage
+    is_total = deferred or context.members.all_failed(outage.since)  # no other member would do better
+    ticket.place.is_queued, outage.began = False, min(outage.began, context.now)
+    resolving = not outage.limit and any(member.resolving for member in context.members.all)
+    retry_time = LOOKUP_PATIENCE if resolving else ticket.request.retry_time
+    if ticket.phase == "spare":
+        releases.forget(context, ticket)
+    elif ticket.phase == "waiting" and is_total and context.now >= outage.began + retry_time:
+        fail_line(context, ticket)
+    elif ticket.phase == "ending" and is_total:
+        if not ticket.overdue:
+            ticket.overdue = True
+            releases.warn(context, ticket, "retrying in the background")
+            ticket.notify()
+        callers.send_at(context, ticket, context.now + OVERDUE_PAUSE)
+    else:
+        callers.send_at(context, ticket, at)
+
+
+def fail_line(context: Context, ticket: Ticket) -> None:
+    """Fails a waiter, and those behind it that have waited as long: each would take another timeout to find out."""
+    for follower in reversed(context.lines.of(ticket).held_up_by(ticket)):  # so that none asks in the place of another
+        if context.now >= max(ticket.outage.began, follower.wait.began) + follower.request.patience:
+            callers.give_up(context, follower, why_not(context, ticket))
+    callers.give_up(context, ticket, why_not(context, ticket))

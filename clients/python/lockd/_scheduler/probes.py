@@ -1,0 +1,35 @@
+"""For waiters with a long TTL, to whom a member that has fallen silent looks like a lock that stays taken.
+
+A probe repeats one item of a waiting call, in a call that does not wait. If it fails, the waiters move on.
+"""
+
+import math
+
+from .dispatcher import Dispatcher, HoldCall
+
+MAX_SILENCE = 3.5  # at the default TTL, waiting calls return sooner
+
+
+class Probes:
+    def __init__(self, dispatcher: Dispatcher) -> None:
+        self.wake_at = math.inf  # no probe is due before this
+        self._dispatcher = dispatcher
+
+    def calls(self, started: list[HoldCall], now: float) -> list[HoldCall]:
+        """Returns a probe if one is due and none is in flight, and otherwise notes when to look again."""
+        if now < self.wake_at:
+            if "wait" in [call.lane for call in started]:
+                self.wake_at = min(self.wake_at, now + MAX_SILENCE)
+            return []
+        self.wake_at = math.inf
+        waiting = [call for call in self._dispatcher.waiting_calls() if any(call.tickets())]
+        if waiting and not self._dispatcher.in_flight["probe"]:
+            call = min(waiting, key=_probe_time)
+            if now >= _probe_time(call):
+                return [self._dispatcher.new_call(call.member, "probe", [next(call.tickets())], now, batch=True)]
+            self.wake_at = _probe_time(call)
+        return []
+
+
+def _probe_time(call: HoldCall) -> float:
+    return max(call.sent, call.member.heard_at) + MAX_SILENCE
