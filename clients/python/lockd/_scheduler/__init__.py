@@ -17,7 +17,7 @@ from .._settings import Address
 from . import blocked_loops, callers, draining, holder, old_servers, order, outages, quotas, releases, waiter
 from .context import Context
 from .dispatcher import HoldCall
-from .explanations import why_not
+from .explanations import explain_timeout
 from .items import Answer, Sent, decode_batch, decode_single
 from .probes import Probes
 from .spares import new_spare
@@ -85,7 +85,7 @@ class Scheduler:
         for ticket in self._context.tickets:
             if ticket.caller_waits or ticket.take_back():
                 ticket.was_withdrawn, ticket.error = ticket.phase == "withdrawn", Unavailable(why)
-            if ticket.phase == "holding" and ticket.accepted:
+            if ticket.phase == "holding":
                 ticket.report_loss(why)
             else:
                 ticket.move("crash")
@@ -142,7 +142,7 @@ def _run_timers(context: Context) -> None:
             ticket.notify()
     while ticket := context.expiries.pop(context.now):
         if ticket.caller_waits:
-            callers.give_up(context, ticket, why_not(context, ticket))
+            callers.give_up(context, ticket, explain_timeout(context, ticket))
         elif ticket.phase == "holding":
             holder.time_out(context, ticket)
         elif ticket.phase == "spare":
@@ -187,7 +187,7 @@ def _answered(context: Context, ticket: Ticket, call: HoldCall, answer: Answer) 
         if ticket.phase != "waiting" or not quotas.make_room(context, ticket, answer.code):
             outages.retry(context, ticket, max(call.sent + answer.next, context.now + RETRY_PAUSE), deferred=True)
         return
-    outage.since, outage.began, outage.limit = context.members.failures, math.inf, ""
+    outage.failures, outage.since, outage.limit = context.members.failures, math.inf, ""
     if ticket.phase == "waiting":
         waiter.answered(context, ticket, call, answer)
     elif ticket.phase == "holding":

@@ -1,8 +1,8 @@
-"""For programs whose event loop or thread is blocked: each grant that nobody takes would cost other machines a TTL.
+"""For programs whose event loop or thread is blocked: other machines lose one TTL, and not one for each waiter.
 
-A grant is renewed while it is offered. If its caller has not taken it within its TTL (45 s at most), it is given back,
-and so are the places and the untaken grants of that whole loop. When the loop runs again, its callers queue anew in
-their order, and see no error unless their limits have passed.
+The background thread renews a grant while it is offered. If the grant is not taken within a TTL or 45 s, whichever is
+shorter, all places and untaken grants of that loop are given back. When one of its callers runs again, they all queue
+anew in their order, and see no error unless their limits have passed.
 """
 
 import logging
@@ -14,7 +14,7 @@ from .ticket import Ticket
 
 
 def withdraw_loop(context: Context, ticket: Ticket, why: str) -> None:
-    """Takes a ticket whose grant was taken back. Its caller was woken, and calls `resume` or `release` when it runs."""
+    """Withdraws a ticket that was taken back, and its loop. Its caller was woken, and will resume or release."""
     context.log(logging.WARNING, f"{ticket} is given back: {why}; its caller will ask again if it ever runs")
     _withdraw(context, ticket)
     withdraw_all(context, [each for each in context.tickets if each.caller.loop == ticket.caller.loop])
@@ -29,7 +29,7 @@ def withdraw_all(context: Context, tickets: list[Ticket]) -> None:
 def _withdraw(context: Context, ticket: Ticket) -> None:
     context.blocked_loops.add(ticket.caller.loop)
     order.suspend(context, ticket, "withdraw")
-    ticket.outage.began, ticket.outage.limit = math.inf, ""
+    ticket.outage.since, ticket.outage.limit = math.inf, ""
     context.expiries.set(ticket, ticket.wait.limit_at)
     context.sends.set(ticket, context.now + ticket.request.patience)
 

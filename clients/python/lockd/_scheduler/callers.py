@@ -46,7 +46,7 @@ def interrupt(context: Context, ticket: Ticket, why: str) -> None:
     if ticket.caller_waits or ticket.take_back():
         give_up(context, ticket, _interrupted(ticket, why))
         return
-    if ticket.lost or not ticket.left:  # otherwise it was released in time
+    if not ticket.left or ticket.lost:  # otherwise it was released in time; the caller sets `lost` before `left`
         report_loss(context, ticket, why)
     releases.start(context, ticket)
 

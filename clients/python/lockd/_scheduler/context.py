@@ -1,4 +1,7 @@
-"""What the parts of one client's scheduler share."""
+"""What the parts of one client's scheduler share.
+
+A ticket that needs a call is in exactly one of these: behind others in its line, in a timer, or with the dispatcher.
+"""
 
 import random
 from collections.abc import Callable
@@ -12,8 +15,6 @@ from .timers import Timers
 
 
 class Context:
-    """A ticket that needs a call is in one place: behind others in its line, in a timer, or in the dispatcher."""
-
     def __init__(self, members: Members, log: Callable[[int, str], None]) -> None:
         self.now = 0.0  # the time of the command, response or wake-up that is being handled
         self.members, self.log = members, log

@@ -1,4 +1,4 @@
-"""For clusters with access rules: a wait fails with Denied only after it has been denied for two seconds."""
+"""For clusters with access rules: members learn new rules at different moments, so a denial is retried for 2 s."""
 
 from .._errors import Error
 from .._members import DENIAL_PATIENCE, DENIAL_PAUSE

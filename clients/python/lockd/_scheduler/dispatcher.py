@@ -18,20 +18,20 @@ MAX_REPLACED = 4  # waiting calls that have been replaced, and have not returned
 
 # Each kind of work has its own calls, so that none can starve another. "release" is for locks that callers have held,
 # for which the next holder waits, and "end" for all other tickets that end. "open" asks for IDs, and "ask" for places.
-Lane = Literal["renew", "release", "end", "ask", "open", "wait", "probe"]
+Lane = Literal["renewal", "release", "end", "ask", "open", "waiting", "probe"]
 
 # The calls that a lane may have in flight to one member. What comes meanwhile goes into the next call together.
-BATCH_SLOTS: dict[Lane, int] = {"renew": 4, "release": 2, "end": 2, "ask": 2, "open": 2, "wait": 256}
+BATCH_SLOTS: dict[Lane, int] = {"renewal": 4, "release": 2, "end": 2, "ask": 2, "open": 2, "waiting": 256}
 # A call of `/v1/hold` that asks for a lock may wait for it, and must not keep others from asking. Each call has
 # a socket, though, and renewals need some too: the sum is below the usual limit of 1,024 open files.
-SINGLE_SLOTS = {"renew": 16, "release": 16, "end": 16, "ask": 384, "open": 16, "wait": 384}
+SINGLE_SLOTS = {"renewal": 16, "release": 16, "end": 16, "ask": 384, "open": 16, "waiting": 384}
 MIN_SLOTS = min(MAX_REPLACED, *BATCH_SLOTS.values())
 
 
 class HoldCall(Call):
     def __init__(self, member: Member, lane: Lane, hints: dict[Ticket, str], batch: bool, now: float, timeout: float):
         """`hints` has the call's tickets in their order, each with what is added to its item."""
-        self.is_prompt = batch and lane != "wait"  # the server never makes it wait for a lock
+        self.is_prompt = batch and lane != "waiting"  # the server never makes it wait for a lock
         path, body = items.encode_batch(hints, wait=not self.is_prompt) if batch else items.encode_single(*hints)
         super().__init__(member, path, body, now, timeout)
         self.lane = lane
@@ -85,7 +85,7 @@ class Dispatcher:
 
     def hurry(self, unplaced: Ticket) -> None:
         """Repeats a ticket that has waited at once, because no answer to that call says that it has a place."""
-        if isinstance(unplaced.call, HoldCall) and unplaced.call.lane == "wait":
+        if isinstance(unplaced.call, HoldCall) and unplaced.call.lane == "waiting":
             self.submit(unplaced)
 
     def reconsider(self, line: Line) -> None:
@@ -100,8 +100,8 @@ class Dispatcher:
         """
         can_move = member is not self._members.current
         for call in [call for calls in self.in_flight.values() for call in calls]:
-            if call.member is member and call.batch and (can_move or call.lane == "wait"):
-                if call.lane == "wait":
+            if call.member is member and call.batch and (can_move or call.lane == "waiting"):
+                if call.lane == "waiting":
                     self._replace(call, now)
                 for ticket in call.tickets():
                     if ticket.id != NO_ID:
@@ -125,14 +125,14 @@ class Dispatcher:
         calls = [call for call in self.in_flight[lane] if call.member is self._members.current]
         if not self.batches(now):
             return len(calls) < SINGLE_SLOTS[lane]
-        if lane == "wait" and sum(call.replaced for call in calls) >= MAX_REPLACED:
+        if lane == "waiting" and sum(call.replaced for call in calls) >= MAX_REPLACED:
             return False
         # Nor do calls from the time of a fallback, which may be waiting for locks.
         return sum(call.batch for call in calls) < BATCH_SLOTS[lane]
 
     def _single(self, lane: Lane, now: float) -> HoldCall:
         ticket, _ = self._ready[lane].popitem(last=False)
-        return self._start(lane, [ticket], now, batch=bool(ticket.request.batch_option))
+        return self._launch(lane, [ticket], now, batch=bool(ticket.request.batch_option))
 
     def _batch(self, lane: Lane, now: float) -> HoldCall | None:
         ready, space = self._ready[lane], items.MAX_ITEM_BYTES
@@ -144,11 +144,11 @@ class Dispatcher:
             del (ready if ticket in ready else self._parked)[ticket]
             tickets.append(ticket)
             space -= size
-        if lane == "wait":
+        if lane == "waiting":
             tickets += self._take_over(items.MAX_ITEMS - len(tickets), space, now)
         elif lane == "ask" and len(tickets) == 1 and self._can_wait_at_once(tickets[0]):
-            lane = "wait"  # saves a call if the lock is taken
-        return self._start(lane, tickets, now, batch=True) if tickets else None
+            lane = "waiting"  # saves a call if the lock is taken
+        return self._launch(lane, tickets, now, batch=True) if tickets else None
 
     def _next_up(self, lane: Lane) -> Iterator[Ticket]:
         """Yields the tickets that one call may carry, in their order, and parks the others. The caller removes each."""
@@ -171,8 +171,8 @@ class Dispatcher:
 
         So do waiters that get no place of their own. A failure calls for the shorter timeout.
         """
-        others_wait = self.in_flight["wait"] or self._ready["wait"]
-        if others_wait or ticket.request.wait is not None or ticket.outage.began != math.inf or ticket.wait.denial:
+        others_wait = self.in_flight["waiting"] or self._ready["waiting"]
+        if others_wait or ticket.request.wait is not None or ticket.outage.since != math.inf or ticket.wait.denial:
             return False
         line = self._lines.of(ticket)
         return not ticket.place.is_behind and len(line.unplaced) <= 1 < line.places
@@ -187,23 +187,23 @@ class Dispatcher:
         return []
 
     def waiting_calls(self) -> list[HoldCall]:
-        return [call for call in self.in_flight["wait"] if call.batch and not call.replaced]
+        return [call for call in self.in_flight["waiting"] if call.batch and not call.replaced]
 
     def _replace(self, call: HoldCall, now: float) -> None:
         call.replaced = True
         call.deadline = min(call.deadline, now + self._members.timeout)
 
-    def _start(self, lane: Lane, tickets: list[Ticket], now: float, *, batch: bool) -> HoldCall:
+    def _launch(self, lane: Lane, tickets: list[Ticket], now: float, *, batch: bool) -> HoldCall:
         call = self.new_call(self._members.current, lane, tickets, now, batch=batch)
         for ticket in tickets:
             ticket.call = call
-            ticket.place.has_asked |= lane in ("ask", "wait")
+            ticket.place.has_asked |= lane in ("ask", "waiting")
         return call
 
     def new_call(self, member: Member, lane: Lane, tickets: list[Ticket], now: float, *, batch: bool) -> HoldCall:
-        urgent = lane in ("renew", "release", "end")
+        urgent = lane in ("renewal", "release", "end")
         timeout = min([ticket.request.patience for ticket in tickets]) / (4 if urgent else 2)
-        if batch and lane != "wait":
+        if batch and lane != "waiting":
             timeout = min(timeout, self._members.timeout)
         hints = dict.fromkeys(tickets, "")
         if batch and not urgent and self.version >= items.HINTS_VERSION:
@@ -224,12 +224,12 @@ def has_shape(ticket: Ticket) -> bool:
 
 def _lane(ticket: Ticket) -> Lane:
     if ticket.phase == "holding":
-        return "renew"
+        return "renewal"
     if ticket.phase != "waiting":
         return "release" if ticket.accepted else "end"
     if ticket.id == NO_ID:
         return "open"
-    return "wait" if ticket.place.is_queued and not ticket.place.is_behind else "ask"
+    return "waiting" if ticket.place.is_queued and not ticket.place.is_behind else "ask"
 
 
 def _size(ticket: Ticket) -> int:

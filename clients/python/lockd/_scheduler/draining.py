@@ -1,4 +1,4 @@
-"""For a client that is closed, and a process that exits: it leaves nothing that would block others for a TTL."""
+"""For a client that is closed, and a process that exits: pending releases get a short time to reach the servers."""
 
 from collections.abc import Callable
 

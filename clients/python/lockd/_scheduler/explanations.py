@@ -1,7 +1,7 @@
 """Says why a wait has ended without the lock, and why a renewal or a release has not been confirmed.
 
-A caller may skip its job after Busy, so that needs evidence that the lock was taken, and is never said once all
-members have failed. Without a denial or such evidence, a wait ends with Unavailable.
+A caller may skip its job after Busy. So Busy needs evidence that somebody else had the lock, and is not reported while
+all members fail. Otherwise a wait ends with Unavailable, or with Denied if the access rules have just refused it.
 """
 
 from .._errors import Busy, Denied, Error, Unavailable
@@ -10,7 +10,7 @@ from .context import Context
 from .ticket import Ticket
 
 
-def why_not(context: Context, ticket: Ticket) -> Error:
+def explain_timeout(context: Context, ticket: Ticket) -> Error:
     first = context.lines.of(ticket).first(ticket)  # later waiters may have had no call of their own
     title = ticket.request.title
     for since, error in filter(None, (ticket.wait.denial, first.wait.denial)):
@@ -19,11 +19,11 @@ def why_not(context: Context, ticket: Ticket) -> Error:
     if limit := _limit(first) or ("" if first.wait.was_busy else _limit(ticket)):
         return Unavailable(f"lockd refuses {title} for now: {limit}")
     is_taken = ticket.wait.was_busy or first.wait.was_busy or _is_held_here(context, ticket)
-    if is_taken and ticket.request.wait != 0 and not context.members.all_failed(first.outage.since):
+    if is_taken and ticket.request.wait != 0 and not context.members.all_failed(first.outage.failures):
         return busy(ticket)
     if ticket.phase == "withdrawn":
         return Unavailable(f"the wait for {title} has ended while its caller's thread or event loop stood still")
-    return Unavailable(f"no lockd server answers: {context.members.problems(first.outage.since)}")
+    return Unavailable(f"no lockd server answers: {context.members.problems(first.outage.failures)}")
 
 
 def busy(ticket: Ticket) -> Busy:
@@ -31,20 +31,20 @@ def busy(ticket: Ticket) -> Busy:
 
 
 def lease_ran_out(context: Context, ticket: Ticket) -> str:
-    return f"its lease ran out ({obstacle(context, ticket)})"
+    return f"its lease ran out ({explain_delay(context, ticket)})"
 
 
-def obstacle(context: Context, ticket: Ticket) -> str:
+def explain_delay(context: Context, ticket: Ticket) -> str:
     """Returns what has kept a renewal or a release from being confirmed."""
     if ticket.outage.limit:
         return ticket.outage.limit
-    if ticket.call or context.members.failures > ticket.outage.since:
-        return context.members.problems(ticket.outage.since)
+    if ticket.call or context.members.failures > ticket.outage.failures:
+        return context.members.problems(ticket.outage.failures)
     return "this process was paused, or its GIL was held, for too long"
 
 
 def _limit(ticket: Ticket) -> str:
-    return ticket.outage.limit or ("" if ticket.place.is_queued else ticket.wait.restarts[2])
+    return ticket.outage.limit or ("" if ticket.place.is_queued else ticket.wait.restarted_for)
 
 
 def _is_held_here(context: Context, ticket: Ticket) -> bool:

@@ -14,7 +14,7 @@ from .ticket import NO_ID, Phase, Ticket
 MAX_ITEMS = 256
 MAX_ITEM_BYTES = 64 * 1024 - 64  # of all items and their commas; the rest is for the envelope
 MAX_HINT_BYTES = 32  # that `encode_hints` adds to an item
-MAX_WAIT_MS = 86_400_000
+MAX_SERVER_WAIT_MS = 86_400_000
 HINTS_VERSION = 10  # the cluster version that has `waitMs` and `yields`
 
 _quote = json.JSONEncoder().encode
@@ -92,7 +92,7 @@ def _hold_item(ticket: Ticket) -> str:
 
 def encode_hints(wait: float, *, yields: bool) -> str:
     """Returns the fields of an item that may differ from call to call. `wait` is infinite if there is no limit."""
-    limit = f',"waitMs":{max(1, round(wait * 1000))}' if wait * 1000 <= MAX_WAIT_MS else ""
+    limit = f',"waitMs":{max(1, round(wait * 1000))}' if wait * 1000 <= MAX_SERVER_WAIT_MS else ""
     return limit + ',"yields":true' if yields else limit
 
 

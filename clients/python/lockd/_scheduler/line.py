@@ -1,8 +1,7 @@
-"""For callers that share a client: keeps their order for one name, and bounds the places that they take in its queue.
+"""For callers that share a client: keeps their order for one name, and bounds their places in the servers' queue.
 
-Each caller needs a place of its own there: one that waited in the process first would reach the end of their queue
-with most of its time spent. So callers wait here only beyond MAX_PLACES, or after the client has met a limit or a
-quota.
+Each caller needs a place of its own at the servers: one that waited in the process first would join their queue with
+most of its time spent. So callers wait here only beyond MAX_PLACES, or after a quota or a limit of the cluster was met.
 
 The places must be in the order of the calls. The servers execute the items of a call in their order, so a ticket asks
 for its place only when each earlier one has a place, or is before it in the same call. If a ticket loses its place,

@@ -7,7 +7,7 @@ from .dispatcher import HoldCall, has_shape
 
 
 def adapt(context: Context, call: HoldCall, failure: Failure) -> bool:
-    """Returns whether that has dealt with all tickets of a failed call."""
+    """Repeats a refused call in an older form. Returns whether that has left none of its tickets."""
     if not failure.is_final or failure.unauthenticated or not call.batch or call.lane == "probe":
         return False  # `/v1/hold` needs the same credential
     context.dispatcher.version = 0  # an older cluster may have got the address

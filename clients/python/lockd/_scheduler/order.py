@@ -9,7 +9,7 @@ MAX_TRY_SILENCE = 10.0  # how long a request that does not wait for its lock wai
 
 def join(context: Context, ticket: Ticket) -> None:
     wait = ticket.request.wait
-    ticket.wait.began, ticket.outage.since = context.now, context.members.failures
+    ticket.wait.began, ticket.outage.failures = context.now, context.members.failures
     if wait is not None:
         context.expiries.set(ticket, ticket.wait.limit_at if wait else context.now + MAX_TRY_SILENCE)
     if wait == 0 or context.lines.join(ticket):
@@ -30,8 +30,8 @@ def leave(context: Context, ticket: Ticket) -> None:
     line = context.lines.of(ticket)
     give_up_rank(context, ticket)
     for successor in context.lines.leave(ticket):
-        successor.outage.since, successor.outage.limit = ticket.outage.since, ticket.outage.limit
-        successor.outage.began = max(ticket.outage.began, successor.wait.began)
+        successor.outage.failures, successor.outage.limit = ticket.outage.failures, ticket.outage.limit
+        successor.outage.since = max(ticket.outage.since, successor.wait.began)
         successor.wait.was_busy |= ticket.wait.was_busy
         _ask(context, successor)
     context.dispatcher.reconsider(line)

@@ -1,7 +1,7 @@
 """Retries failed calls at the next member, so that callers ride out an election or the loss of a member.
 
-A waiter gives up with Unavailable when all members have failed and none has answered for its TTL (45 s at most). A
-holder retries until its lease runs out.
+When all members have failed, and the failures have lasted for a TTL or 45 s, whichever is shorter, a waiter gives up
+with Unavailable, even before its limit. A caller that only tries allows 5 s. A holder retries until its lease runs out.
 """
 
 from .._members import RETRY_PAUSE, Member
@@ -10,7 +10,7 @@ from .._request import MAX_PATIENCE
 from . import callers, denials, releases
 from .context import Context
 from .dispatcher import HoldCall
-from .explanations import why_not
+from .explanations import explain_timeout
 from .ticket import Ticket
 
 OVERDUE_PAUSE = 0.5  # between the tries of a release that all members have failed
@@ -47,13 +47,13 @@ def evacuate(context: Context, member: Member) -> None:
 def retry(context: Context, ticket: Ticket, at: float, *, deferred: bool = False) -> None:
     """Handles a ticket whose call has achieved nothing."""
     outage = ticket.outage
-    is_total = deferred or context.members.all_failed(outage.since)  # no other member would do better
-    ticket.place.is_queued, outage.began = False, min(outage.began, context.now)
+    is_total = deferred or context.members.all_failed(outage.failures)  # no other member would do better
+    ticket.place.is_queued, outage.since = False, min(outage.since, context.now)
     resolving = not outage.limit and any(member.resolving for member in context.members.all)
     retry_time = LOOKUP_PATIENCE if resolving else ticket.request.retry_time
     if ticket.phase == "spare":
         releases.forget(context, ticket)
-    elif ticket.phase == "waiting" and is_total and context.now >= outage.began + retry_time:
+    elif ticket.phase == "waiting" and is_total and context.now >= outage.since + retry_time:
         fail_line(context, ticket)
     elif ticket.phase == "ending" and is_total:
         if not ticket.overdue:
@@ -68,6 +68,6 @@ def retry(context: Context, ticket: Ticket, at: float, *, deferred: bool = False
 def fail_line(context: Context, ticket: Ticket) -> None:
     """Fails a waiter, and those behind it that have waited as long: each would take another timeout to find out."""
     for follower in reversed(context.lines.of(ticket).held_up_by(ticket)):  # so that none asks in the place of another
-        if context.now >= max(ticket.outage.began, follower.wait.began) + follower.request.patience:
-            callers.give_up(context, follower, why_not(context, ticket))
-    callers.give_up(context, ticket, why_not(context, ticket))
+        if context.now >= max(ticket.outage.since, follower.wait.began) + follower.request.patience:
+            callers.give_up(context, follower, explain_timeout(context, ticket))
+    callers.give_up(context, ticket, explain_timeout(context, ticket))

@@ -7,7 +7,7 @@ import math
 
 from .dispatcher import Dispatcher, HoldCall
 
-MAX_SILENCE = 3.5  # at the default TTL, waiting calls return sooner
+PROBE_AFTER = 3.5  # at the default TTL, waiting calls return sooner
 
 
 class Probes:
@@ -18,8 +18,8 @@ class Probes:
     def calls(self, started: list[HoldCall], now: float) -> list[HoldCall]:
         """Returns a probe if one is due and none is in flight, and otherwise notes when to look again."""
         if now < self.wake_at:
-            if "wait" in [call.lane for call in started]:
-                self.wake_at = min(self.wake_at, now + MAX_SILENCE)
+            if "waiting" in [call.lane for call in started]:
+                self.wake_at = min(self.wake_at, now + PROBE_AFTER)
             return []
         self.wake_at = math.inf
         waiting = [call for call in self._dispatcher.waiting_calls() if any(call.tickets())]
@@ -32,4 +32,4 @@ class Probes:
 
 
 def _probe_time(call: HoldCall) -> float:
-    return max(call.sent, call.member.heard_at) + MAX_SILENCE
+    return max(call.sent, call.member.heard_at) + PROBE_AFTER

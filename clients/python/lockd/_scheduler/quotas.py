@@ -35,10 +35,11 @@ def make_room(context: Context, ticket: Ticket, code: str) -> bool:
 
 
 def _restart_set(context: Context, ticket: Ticket) -> None:
-    since, count, _ = ticket.wait.restarts
-    ticket.wait.restarts = since, count, _ = min(since, context.now), count + 1, ticket.outage.limit
+    since, count = ticket.wait.restarts
+    since, count = min(since, context.now), count + 1
+    ticket.wait.restarts, ticket.wait.restarted_for = (since, count), ticket.outage.limit
     if count >= MIN_SET_ATTEMPTS and context.now >= since + ticket.request.retry_time:
-        ticket.outage.began = since
+        ticket.outage.since = since
         outages.fail_line(context, ticket)
     else:
         waiter.start_over(context, ticket, context.now + context.random.uniform(0, MAX_SET_PAUSE))

@@ -1,13 +1,13 @@
 """Ends tickets at the servers, so that the next holder need not wait for a TTL.
 
-A caller waits for the release of its lock until that is confirmed, or every member has failed. A caller that has got
-no lock waits for at most a second. In both cases the release goes on in the background, for its TTL or a minute.
+A caller waits until the release is confirmed or every member has failed, and for at most a second if it has got no
+lock. A failed release is retried in the background until the ticket's TTL has passed, but for a minute at most.
 """
 
 import logging
 
 from .context import Context
-from .explanations import obstacle
+from .explanations import explain_delay
 from .items import Answer
 from .spares import new_spare, spare_lifetime
 from .ticket import NO_ID, Ticket
@@ -26,7 +26,7 @@ def start(context: Context, ticket: Ticket, event: str = "release") -> None:
         return
     context.stop_calling(ticket)
     ticket.item, ticket.expires_at = "", context.now + ticket.request.ttl
-    ticket.outage.since, ticket.outage.limit = context.members.failures, ""
+    ticket.outage.failures, ticket.outage.limit = context.members.failures, ""
     lane = context.dispatcher.submit(ticket)
     context.expiries.set(ticket, min(ticket.expires_at, context.now + MAX_RETRY_TIME))
     if not ticket.accepted:
@@ -53,7 +53,7 @@ def forget(context: Context, ticket: Ticket) -> None:
 
 def warn(context: Context, ticket: Ticket, outlook: str) -> None:
     if ticket.accepted:
-        cause = obstacle(context, ticket)
+        cause = explain_delay(context, ticket)
         context.log(logging.WARNING, f"{ticket.request.title} could not be released ({cause}); {outlook}")
 
 

@@ -19,7 +19,7 @@ Phase = Literal[
     "busy",  # has no ID and makes no call: the servers have ended its wait, and its caller's limit is near
     "withdrawn",  # has no ID and makes no call, because its caller's loop is blocked. The caller's limit still runs
     "holding",  # is renewed. Its grant is only an offer until the caller takes it
-    "lost",  # makes no call until its caller leaves, because the end of a revoked ticket passes its lock on
+    "lost",  # makes no call until its caller leaves, because a release might pass the lock on while the work runs
     "ending",  # its ID is being released at the servers. Without an ID it ends at once
     "ended",
 ]
@@ -27,18 +27,20 @@ Phase = Literal[
 # These are all changes of the phase. An event can't occur in a phase that its row leaves out.
 TRANSITIONS: dict[str, dict[Phase, Phase]] = {
     "acquire": {"new": "waiting"},
-    # The servers grant the lock, and the caller is woken to take it.
+    # The servers grant the lock, and the caller is woken to take it. While it is offered, the limit has no effect.
     "grant": {"waiting": "holding"},
+    # The caller has not taken the grant in time, or never will. "withdraw" or "give up" follows at once.
+    "take back": {"holding": "waiting"},
     "end early": {"waiting": "busy"},
-    # A caller has not taken its grant in time, or the process exits. A grant that was taken is never withdrawn.
-    "withdraw": {"waiting": "withdrawn", "holding": "withdrawn"},
+    # A grant to the caller's loop was taken back because nobody took it, or the process exits.
+    "withdraw": {"waiting": "withdrawn"},
     # The caller's loop runs again before its limit. The ticket queues anew, with a new ID.
     "resume": {"withdrawn": "waiting"},
-    # The caller gets an error instead of the lock: its limit has come, it has left, or the servers fail or refuse.
-    "give up": {"waiting": "ending", "busy": "ending", "withdrawn": "ending", "holding": "ending"},
+    # The caller gets an error: its limit has come, it has left, its client is closed, or the servers fail or refuse.
+    "give up": {"waiting": "ending", "busy": "ending", "withdrawn": "ending"},
     # The caller has taken the grant, and the lease runs out, the servers end it, or the client is closed.
     "lose": {"holding": "lost"},
-    # The caller leaves its block, a spare is not needed, or a new ticket is made to release another's former ID.
+    # The caller leaves its block, or a spare is not needed. A new ticket takes over each ID that is discarded.
     "release": {"holding": "ending", "lost": "ending", "spare": "ending", "new": "ending"},
     # The release is confirmed or given up. A spare has given its ID away, or its call has failed.
     "forget": {"ending": "ended", "spare": "ended"},
@@ -72,11 +74,12 @@ class Wait:
     limit_at = math.inf
     was_busy = False  # there is evidence that the lock was taken during the wait
     denial: tuple[float, Error] | None = None  # since when all answers have been denials, and the last of them
-    restarts = (math.inf, 0, "")  # since when, how often, and at which limit a set has given its names back
+    restarts = (math.inf, 0)  # since when and how often a set has given its names back at a limit
+    restarted_for = ""  # that limit
 
 
 class Place:
-    """What a ticket that is "waiting" knows of its ID at the servers. Each new ID begins with a new record."""
+    """What is known of the ticket's ID at the servers, from the phase "waiting" on. Each ID has its own record."""
 
     tries_spare = False  # the ID is that of a spare, and the servers have not answered it yet
     has_asked = False  # it may have a place or a grant
@@ -88,8 +91,8 @@ class Place:
 class Outage:
     """The failures that a ticket has met since its last answer, in any phase."""
 
-    since = 0  # Members.failures at that answer
-    began = math.inf  # the time of the first
+    failures = 0  # Members.failures at that answer
+    since = math.inf  # the time of the first
     limit = ""  # the limit of the service that the last refusal has named
 
 
@@ -158,6 +161,7 @@ class Ticket:
         """Returns true if the ticket has a grant that its caller has not taken, and now never will."""
         if self.take():
             self.deadline, self.lost, self.revocation = math.inf, False, None
+            self.move("take back")
             return True
         if self.phase == "holding":
             self.accepted = True  # the caller may be just about to say so
