@@ -23,10 +23,14 @@ type acquisition struct {
 	denials     denials
 	fullSince   time.Time // when the servers first said that the lock's queue is full
 	fullRetries int
+	keepsPlace  bool // it was passed over once. If that could happen again and again, it might starve
 }
 
 // errAskAgain ends an attempt that has decided nothing.
 var errAskAgain = errors.New("the request has to be made again")
+
+// errPassedOver ends an attempt whose turn has come while the client was not connected.
+var errPassedOver = errors.New("the request was passed over")
 
 // run returns nil when the Mutex is locked.
 func (q *acquisition) run(ctx context.Context) error {
@@ -36,13 +40,18 @@ func (q *acquisition) run(ctx context.Context) error {
 		if err := q.awaitTurn(ctx); err != nil {
 			return err
 		}
-		asked := q.mutex.serverWait(ctx, q.wait)
-		failure := q.mutex.ask(ctx, q.wait, asked)
+		asked, began := q.mutex.serverWait(ctx, q.wait), q.client.settings.clock()
+		failure := q.mutex.ask(ctx, q.wait, asked, q.clientID())
 		if failure == nil {
 			return nil
 		}
 		if failure == errAskAgain && asked < q.wait { // the servers have counted that much of a bounded wait
 			q.wait -= asked
+		}
+		if failure == errPassedOver {
+			if failure, q.keepsPlace = errAskAgain, true; q.wait != lockfsm.Forever {
+				q.wait = max(time.Millisecond, q.wait-(q.client.settings.clock()-began))
+			}
 		}
 		q.leaveSession()
 		if err := q.prepareRetry(ctx, failure); err != nil {
@@ -50,6 +59,14 @@ func (q *acquisition) run(ctx context.Context) error {
 		}
 		q.previous = failure
 	}
+}
+
+// clientID returns the ID under which the next request may be passed over, or zero.
+func (q *acquisition) clientID() lockfsm.ClientID {
+	if q.wait == lockfsm.NoWait || q.keepsPlace || !q.client.isInForce(lockfsm.PresenceVersion) {
+		return 0
+	}
+	return q.client.id
 }
 
 // awaitTurn returns when the caller has a session and may send its request. All admitted callers wait for their
@@ -139,7 +156,7 @@ func busy(name string) *RefusedError {
 }
 
 // ask makes one attempt, for a caller whose wait serverWait may have shortened to asked.
-func (m *Mutex) ask(ctx context.Context, wait, asked time.Duration) error {
+func (m *Mutex) ask(ctx context.Context, wait, asked time.Duration, id lockfsm.ClientID) error {
 	const operation = "lock"
 	if ctx.Err() != nil {
 		return about(operation, m.name, contextError(ctx))
@@ -149,11 +166,12 @@ func (m *Mutex) ask(ctx context.Context, wait, asked time.Duration) error {
 	}
 	var a *attempt
 	margin := m.margin()
-	limited := wait == lockfsm.Forever && asked != wait && m.session.client.mayLimitWaits()
+	// A bounded Wait ends at the same time as a WaitLimit, but the servers let a backlog of those use up a quota.
+	limited := wait == lockfsm.Forever && asked != wait && m.session.client.isInForce(lockfsm.WaitLimitVersion)
 	if limited {
-		a = m.session.attempt(m, wait, asked)
+		a = m.session.attempt(m, wait, asked, id)
 	} else {
-		a = m.session.attempt(m, asked, 0)
+		a = m.session.attempt(m, asked, 0, id)
 	}
 	event, err := a.granted(ctx)
 	if err != nil {
@@ -170,10 +188,12 @@ func (m *Mutex) ask(ctx context.Context, wait, asked time.Duration) error {
 		return a.yielded
 	case a.yielded != nil:
 		return a.yielded
-	case timedOut(event) && asked != wait:
+	case id != 0 && isRefusal(event, lockfsm.Canceled):
+		return errPassedOver
+	case isRefusal(event, lockfsm.TimedOut) && asked != wait:
 		return m.awaitDeadline(ctx, max(margin, m.margin())) // round trips may have become shorter since
-	case !granted && limited && mayBeUnknownRequest(m.outcome(operation, event)): // an older cluster has taken over
-		m.session.client.waitLimits.inForce.Store(false)
+	case !granted && (limited || id != 0) && mayBeUnknownRequest(m.outcome(operation, event)): // an older cluster has taken over
+		m.session.client.versions.inForce.Store(0)
 		return errAskAgain
 	case !granted:
 		return m.explainOptions(ctx, m.outcome(operation, event))
@@ -188,9 +208,9 @@ func (m *Mutex) ask(ctx context.Context, wait, asked time.Duration) error {
 	return nil
 }
 
-func timedOut(event session.Event) bool {
+func isRefusal(event session.Event, status lockfsm.Status) bool {
 	refused, is := event.(session.Refused)
-	return is && refused.Result.Status == lockfsm.TimedOut
+	return is && refused.Result.Status == status
 }
 
 // waitError is the error of a caller whose wait has ended. It includes problems at the servers, if that was the reason

@@ -37,7 +37,7 @@ func (s *Session) newAttempt() *attempt {
 	return &attempt{session: s, handle: session.Handle(s.handles.Add(1)), events: make(chan session.Event, 2)}
 }
 
-func (s *Session) attempt(m *Mutex, wait, limit time.Duration) *attempt {
+func (s *Session) attempt(m *Mutex, wait, limit time.Duration, id lockfsm.ClientID) *attempt {
 	a := s.newAttempt()
 	a.asker, a.caller = m, m.caller
 	if follow := s.client.settings.follow; follow != nil {
@@ -45,7 +45,7 @@ func (s *Session) attempt(m *Mutex, wait, limit time.Duration) *attempt {
 	}
 	s.begin(a, session.Acquire{
 		Handle: a.handle, Name: m.name, Value: m.value, Wait: wait, AtLeast: m.atLeast, AtMost: m.atMost, Shape: m.shape,
-		WaitLimit: limit,
+		WaitLimit: limit, Client: id,
 	})
 	return a
 }
@@ -74,7 +74,7 @@ func (a *attempt) tellQueue(event session.Event) {
 		if !caller.granted() {
 			a.yielded = errAskAgain
 		}
-	case timedOut(event), a.session.forbidden != nil: // later callers have no reason to wait for this one
+	case isRefusal(event, lockfsm.TimedOut), a.session.forbidden != nil: // later callers have no reason to wait for this one
 		caller.dequeue()
 	default:
 		caller.withdrawn()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,7 @@ import (
 
 	"lockd/client/session"
 	"lockd/internal/product/hostnames"
+	"lockd/lockfsm"
 )
 
 // Keepalive and timeouts of connections. A ping detects a server whose machine is gone or whose packets are lost.
@@ -42,6 +44,7 @@ const (
 
 // Client is a client of one cluster. It is safe for concurrent use.
 type Client struct {
+	id           lockfsm.ClientID // lets its waiters be passed over if it hangs up
 	settings     settings
 	endpoints    []string
 	dialer       *dialer
@@ -50,7 +53,7 @@ type Client struct {
 	guess        atomic.Int64 // the endpoint that unary calls try first, because it probably leads
 	latency      atomic.Int64 // the longest time from connecting to an endpoint to its first answer, in nanoseconds
 	roundTrips   roundTrips
-	waitLimits   waitLimits
+	versions     versions
 	refusedOpen  atomic.Pointer[refusedOpen]
 	recentErrors recentErrors
 	warnings     warnings
@@ -71,6 +74,7 @@ type Client struct {
 func New(endpoints []string, options ...Option) (*Client, error) {
 	settings := newSettings(options)
 	c := &Client{
+		id:       lockfsm.ClientID(rand.Uint64() | 1<<63),
 		settings: settings,
 		dialer:   newDialer(settings.dial),
 		closing:  make(chan struct{}),

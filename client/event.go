@@ -26,7 +26,8 @@ const (
 	EventProgress EventKind = "progress"
 	// EventQueued says that a waiter has joined the queue.
 	EventQueued EventKind = "queued"
-	// EventLeft says that a waiter has left the queue. Its Cause is "timed_out", "canceled" or "session_ended".
+	// EventLeft says that a waiter has left the queue. Its Cause is "timed_out", "canceled", "session_ended" or
+	// "passed_over".
 	EventLeft EventKind = "left"
 	// EventGranted says that the lock was granted.
 	EventGranted EventKind = "granted"

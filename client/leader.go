@@ -182,7 +182,7 @@ func (l *link) checkIdentity(ctx context.Context, replies []wire.Reply) error {
 	if uint64(seen.Node.ID) != leader {
 		return fmt.Errorf("member %d answers there, and not member %d, which leads", seen.Node.ID, leader)
 	}
-	l.client.waitLimits.note(seen)
+	l.client.versions.note(seen)
 	return nil
 }
 
@@ -208,7 +208,7 @@ func (c *Client) updateMembers(answer server.Answer) {
 	if len(seen.Node.Membership.All()) == 0 {
 		return
 	}
-	c.waitLimits.note(seen)
+	c.versions.note(seen)
 	c.dialer.prefetch(c.likelyLeaders(seen)...)
 	c.leaders.mutex.Lock()
 	defer c.leaders.mutex.Unlock()

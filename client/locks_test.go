@@ -427,13 +427,13 @@ func TestClosingAClientWaitsForEveryCancel(t *testing.T) {
 		clock := &testClock{}
 		s := open(t, c.client(clock.option(time.Hour))) // time stands still, so that a pause does not end
 		c.lead(nobody)
-		s.attempt(s.Mutex("sent"), lockfsm.Forever, 0)
+		s.attempt(s.Mutex("sent"), lockfsm.Forever, 0, 0)
 		require.Eventually(t, func() bool {
 			s.mutex.Lock()
 			defer s.mutex.Unlock()
 			return s.logic.Deadline() > clock.now() && c.refusals() > 0
 		}, testTimeout, time.Millisecond)
-		s.attempt(s.Mutex("not sent"), lockfsm.Forever, 0)
+		s.attempt(s.Mutex("not sent"), lockfsm.Forever, 0, 0)
 		require.False(t, isClosed(s.settle()))
 		s.abandon()
 	}

@@ -158,7 +158,7 @@ func TestAGrantThatIsRevokedBeforeItsCallerUsesItIsGivenBack(t *testing.T) {
 				s, err := n.client().NewSession(n.t.Context(), ttl)
 				require.NoError(t, err)
 				mutex := s.Mutex("report")
-				a := s.attempt(mutex, lockfsm.Forever, 0)
+				a := s.attempt(mutex, lockfsm.Forever, 0, 0)
 				synctest.Wait()
 				n.cluster.revoke("report")
 				n.advance(ttl / 2)

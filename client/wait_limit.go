@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"lockd/lockfsm"
-	"lockd/server"
 )
 
 // When more callers want a lock than it can serve, the head of its queue is always about to reach its deadline. If
@@ -55,37 +54,6 @@ func (m *Mutex) awaitDeadline(ctx context.Context, margin time.Duration) error {
 	case <-m.session.client.closing:
 		return about("lock", m.name, ErrClosed)
 	}
-}
-
-// waitLimits is what the answers to greetings have said about lockfsm.WaitLimitVersion.
-type waitLimits struct {
-	supported atomic.Bool  // by some server
-	inForce   atomic.Bool  // at the server that answered last
-	askAfter  atomic.Int64 // by the client's clock
-}
-
-func (w *waitLimits) note(seen server.Inspected) {
-	if seen.Supports >= lockfsm.WaitLimitVersion {
-		w.supported.Store(true)
-	}
-	w.inForce.Store(seen.Version >= lockfsm.WaitLimitVersion)
-}
-
-// mayLimitWaits reports whether a deadline can be sent as a WaitLimit. A bounded Wait ends at the same time, but the
-// servers let a backlog of those use up a quota. Streams outlast the end of an upgrade, so during one the servers are
-// asked again at intervals.
-func (c *Client) mayLimitWaits() bool {
-	w := &c.waitLimits
-	if w.inForce.Load() {
-		return true
-	}
-	now, due := c.settings.clock(), w.askAfter.Load()
-	if w.supported.Load() && int64(now) >= due && w.askAfter.CompareAndSwap(due, int64(now+probeAfter)) {
-		for _, l := range c.allLinks() {
-			l.requestIdentity()
-		}
-	}
-	return false
 }
 
 // roundTrips has the durations of the latest commands that waited for no lock.

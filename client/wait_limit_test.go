@@ -75,7 +75,7 @@ func TestADeadlineIsAWaitLimitWhileTheClusterSupportsThat(t *testing.T) {
 
 		for member := range 2 { // an older leader calls the request invalid, and a newer one unsupported
 			synctest.Wait()
-			mutex.session.client.waitLimits.inForce.Store(true)
+			mutex.session.client.versions.inForce.Store(uint32(lockfsm.Newest))
 			c.released = map[int]bool{member: true}
 			require.Positive(t, ask().Wait)
 		}

@@ -3,6 +3,7 @@ package daemon
 import (
 	"fmt"
 
+	"lockd/internal/product/operation"
 	"lockd/raft"
 	"lockd/server"
 	"lockd/transport"
@@ -88,4 +89,12 @@ func (d *Daemon) hangup(ids []server.CallID) {
 		events[i] = server.Hangup{ID: id}
 	}
 	d.inbox.postUrgent(events...)
+}
+
+// hangupOf tells the loss of a relaying member from the hang-up of its client.
+func hangupOf(caller transport.Caller, hangup server.Hangup) server.Input {
+	if relayed, is := caller.(interface{ RelayLost() bool }); is && relayed.RelayLost() {
+		return operation.RelayLost{Call: uint64(hangup.ID)}
+	}
+	return hangup
 }

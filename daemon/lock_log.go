@@ -22,7 +22,7 @@ var eventMessages = [...]string{
 }
 
 // causes is more than the number of any lockfsm.Cause.
-const causes = lockfsm.CauseLeaseOver + 1
+const causes = lockfsm.CausePassedOver + 1
 
 // lockLog writes the events of locks to the member's log.
 type lockLog struct {

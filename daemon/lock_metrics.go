@@ -68,7 +68,7 @@ var (
 		"Grants that have ended while this process ran, by cause. Those that are canceled were taken back before their callers got them.",
 		[]string{"cause"}, nil)
 	givenUpDesc = prometheus.NewDesc("lockd_waits_given_up_total",
-		"Waits that were canceled, or whose session or ticket has ended, while this process ran.", []string{"cause"}, nil)
+		"Waits that were canceled or passed over, or whose session or ticket has ended, while this process ran.", []string{"cause"}, nil)
 	revocationsDesc = prometheus.NewDesc("lockd_revocations_total",
 		"Grants that were revoked while this process ran, also by their maximum time.", nil, nil)
 )
@@ -83,7 +83,7 @@ func (m *lockMeters) collect(out chan<- prometheus.Metric) {
 	} {
 		out <- prometheus.MustNewConstMetric(endsDesc, prometheus.CounterValue, float64(m.ends[cause]), cause.String())
 	}
-	for _, cause := range [...]lockfsm.Cause{lockfsm.CauseCanceled, lockfsm.CauseSessionEnded} {
+	for _, cause := range [...]lockfsm.Cause{lockfsm.CauseCanceled, lockfsm.CauseSessionEnded, lockfsm.CausePassedOver} {
 		out <- prometheus.MustNewConstMetric(givenUpDesc, prometheus.CounterValue, float64(m.left[cause]), cause.String())
 	}
 }

@@ -203,10 +203,10 @@ func (l *loop) step(now time.Duration, e event) {
 			l.server.Step(now, raft.Receive{Envelope: e[i]})
 		}
 	case server.Hangup:
-		if _, open := l.callers[e.ID]; open { // otherwise its answer is on its way
+		if caller, open := l.callers[e.ID]; open { // otherwise its answer is on its way
 			delete(l.callers, e.ID)
 			l.auditAction(e.ID, nil)
-			l.server.Step(now, e)
+			l.server.Step(now, hangupOf(caller, e))
 		}
 	case viewRequest:
 		l.observers = append(l.observers, e)

@@ -37,7 +37,7 @@ func (m *Machine) Check() error {
 			return fmt.Errorf("request %d of session %d: %s", at.sequence, at.session, broken)
 		}
 	}
-	return cmp.Or(m.checkQueues(), m.checkShares(), m.checkNotices(), m.checkIdentities())
+	return cmp.Or(m.checkQueues(), m.checkShares(), m.checkNotices(), m.checkIdentities(), m.checkPresence())
 }
 
 // checkSizes finds what the checks of single records can't. Each record has its entry in the indexes, so an index that

@@ -91,6 +91,9 @@ type Acquire struct {
 	// a repetition may have another limit or none, and only the first execution counts. Zero: there is none. It needs
 	// WaitLimitVersion.
 	WaitLimit time.Duration
+	// Client lets the waiter be passed over while that client is away: see Presence. Zero: it keeps its place. It is no
+	// part of the request's identity, and needs PresenceVersion.
+	Client ClientID
 }
 
 // Release ends the grant that has this token. Session may be zero. A token that no lock is held under changes
@@ -114,6 +117,15 @@ type Cancel struct {
 type Withdraw struct {
 	Name  string
 	Place Place
+}
+
+// Presence marks a client as away, or clears that mark. It concerns the waiters that name the client, in sessions of
+// the identity. Each of them whose turn comes during the mark leaves its queue with Canceled. The mark ends with the
+// client's last waiter. It needs PresenceVersion.
+type Presence struct {
+	Identity string
+	Client   ClientID
+	Away     bool
 }
 
 // Revoke takes the grant that has this token from its holder. The lock stays unavailable until the holder has given it
@@ -161,6 +173,7 @@ func (Acquire) isCommand()  {}
 func (Release) isCommand()  {}
 func (Cancel) isCommand()   {}
 func (Withdraw) isCommand() {}
+func (Presence) isCommand() {}
 func (Revoke) isCommand()   {}
 func (Stamp) isCommand()    {}
 func (Clock) isCommand()    {}

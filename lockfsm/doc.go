@@ -49,6 +49,9 @@
 // ends with the first entry whose time has reached the waiter's deadline, before that entry's own command is executed.
 // So an entry never grants a lock to a waiter whose time is up.
 //
+// A waiter that names its client is passed over if a Presence has marked that client as away when its turn comes: it
+// leaves the queue, and the lock goes to the next one (presence.go). This is the only exception to the order.
+//
 // A grant is held, revoked or kept. grant.go has the table of all transitions between these states.
 //
 // # Semaphores and shared locks

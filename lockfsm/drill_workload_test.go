@@ -92,6 +92,9 @@ func (d *drill) drawAny(c *client) lockfsm.Command {
 	case 7, 8:
 		return d.remember(lockfsm.Cancel{Request: d.drawRequest(c), Target: d.nearSequence(c)})
 	case 9:
+		if d.Version >= lockfsm.PresenceVersion && d.oneIn(2) {
+			return d.drawPresence()
+		}
 		return d.drawWithdraw()
 	case 10:
 		if d.mayRevoke() {
@@ -164,6 +167,9 @@ func (d *drill) drawAcquire(c *client) lockfsm.Command {
 	if d.Version >= lockfsm.WaitLimitVersion && (acquire.Wait == lockfsm.Forever || d.oneIn(50)) && d.oneIn(4) {
 		acquire.WaitLimit = orEdge(d, pick(d, 1, time.Second, 3*time.Second), -1, lockfsm.MaxWait, lockfsm.MaxWait+1)
 	}
+	if d.Version >= lockfsm.PresenceVersion {
+		acquire.Client = lockfsm.ClientID(d.Below(3))
+	}
 	return acquire
 }
 
@@ -193,6 +199,14 @@ func (d *drill) drawExpire() lockfsm.Command {
 		due[0].Deadline -= time.Second
 	}
 	return lockfsm.Expire{Sessions: due}
+}
+
+func (d *drill) drawPresence() lockfsm.Command {
+	presence := lockfsm.Presence{Client: lockfsm.ClientID(d.Below(3)), Away: !d.oneIn(3)}
+	if s := d.Sessions[d.drawSession()]; s != nil {
+		presence.Identity = s.Identity
+	}
+	return presence
 }
 
 func (d *drill) drawWithdraw() lockfsm.Command {

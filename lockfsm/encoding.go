@@ -24,6 +24,7 @@ const (
 
 	kindAttributed   kind = 13
 	kindRequireRules kind = 14
+	kindPresence     kind = 15
 )
 
 // upgradeSize is the length of an encoded Upgrade. Its bytes are the same in all versions, so that a member which does
@@ -48,7 +49,8 @@ const upgradeSize = 3
 // From version 4 on, an Acquire has its minimum time. From version 7 on it has its maximum time, a Renew its second
 // list, and a Close its flag; a flag is a byte, 0 or 1. The command in an Attributed has no version byte of its own.
 // From version 9 on, an Acquire has its shape, a zigzag varint, and it has a place, as have a Release and a Revoke.
-// From version 10 on, an Acquire has its wait limit. Encode panics if the version does not support the command.
+// From version 10 on, an Acquire has its wait limit, and from version 11 on its client. Encode panics if the version
+// does not support the command.
 func (v Version) Encode(dst []byte, command Command) []byte {
 	assert(v.Supports(command), "a command is only written in a version that supports it")
 	dst = append(dst, byte(v))
@@ -105,6 +107,8 @@ func (v Version) appendCommand(dst []byte, command Command) []byte {
 		return append(dst, byte(kindUpgrade), byte(c.To))
 	case RequireRules:
 		return appendFlag(append(dst, byte(kindRequireRules)), c.Required)
+	case Presence:
+		return appendFlag(binary.AppendUvarint(appendText(append(dst, byte(kindPresence)), c.Identity), uint64(c.Client)), c.Away)
 	}
 	panic("lockfsm: there is no encoding for a command of this type") // naming it would move every command to the heap
 }
@@ -122,7 +126,21 @@ func (v Version) appendAcquire(dst []byte, c Acquire) []byte {
 	if v >= version10 {
 		dst = binary.AppendVarint(dst, int64(c.WaitLimit))
 	}
-	return dst
+	return v.appendClient(dst, c.Client)
+}
+
+func (v Version) appendClient(dst []byte, id ClientID) []byte {
+	if v < version11 {
+		return dst
+	}
+	return binary.AppendUvarint(dst, uint64(id))
+}
+
+func (r *reader) client() ClientID {
+	if r.version < version11 {
+		return 0
+	}
+	return ClientID(r.unsigned())
 }
 
 func (v Version) appendRenew(dst []byte, c Renew) []byte {
@@ -250,6 +268,10 @@ func (r *reader) command(k kind) Command {
 		if r.version >= version8 {
 			return RequireRules{Required: r.flag()}
 		}
+	case kindPresence:
+		if r.version >= version11 {
+			return Presence{Identity: r.text(), Client: r.client(), Away: r.flag()}
+		}
 	}
 	r.fail(ErrKind)
 	return nil
@@ -267,6 +289,7 @@ func (r *reader) acquire() Acquire {
 	if r.version >= version10 {
 		c.WaitLimit = time.Duration(r.signed())
 	}
+	c.Client = r.client()
 	return c
 }
 

@@ -13,6 +13,7 @@ import (
 // everyCommand has one command of each kind.
 var everyCommand = slices.Concat(oldestCommands, []Command{
 	Revoke{Name: "a", Token: 9}, Stamp{At: 5}, Attributed{Caller{Identity: "i"}, Close{Session: 5}}, RequireRules{true},
+	Presence{Identity: "i", Client: 7, Away: true},
 })
 
 // oldestCommands has one command of each kind that version 1 has.
@@ -97,6 +98,16 @@ func TestTheBytesOfVersion10NeverChange(t *testing.T) {
 	require.Panics(t, func() { version9.Encode(nil, acquire) }, "an older binary would not end the wait")
 }
 
+func TestTheBytesOfVersion11NeverChange(t *testing.T) {
+	for expected, command := range map[string]Command{
+		"0b0501020101610001000000000007": Acquire{Request: Request{Session: 1, Sequence: 2, Acknowledged: 1}, Name: "a", Wait: Forever, Client: 7},
+		"0b0f01690701":                   Presence{Identity: "i", Client: 7, Away: true},
+	} {
+		require.Equal(t, expected, hex.EncodeToString(version11.Encode(nil, command)), "%#v", command)
+		require.Panics(t, func() { version10.Encode(nil, command) }, "an older binary would not carry out %#v", command)
+	}
+}
+
 func drawCommand(t *rapid.T, v Version) Command {
 	number := func(label string) uint64 { return rapid.Uint64().Draw(t, label) }
 	duration := func(label string) time.Duration { return time.Duration(rapid.Int64().Draw(t, label)) }
@@ -129,6 +140,9 @@ func drawCommand(t *rapid.T, v Version) Command {
 		}
 		if v >= version10 {
 			acquire.WaitLimit = duration("wait limit")
+		}
+		if v >= version11 {
+			acquire.Client = ClientID(number("client"))
 		}
 		return acquire
 	case 5:

@@ -68,7 +68,7 @@ func (m *Machine) endWaitsOf(id SessionID, limit int, applied *Applied) {
 		if !found || wait.session != id {
 			return
 		}
-		m.endWait(name, wait.place, UnknownSession, applied)
+		m.endWait(name, wait.place, CauseSessionEnded, applied)
 	}
 }
 
@@ -120,14 +120,16 @@ func (m *Machine) firstLiveGrant(name string, applied *Applied) grant {
 	return first
 }
 
-// dropDeadHead removes the first waiter of a queue if it waits only for its step: its session has ended, or its time is
-// up. It reports whether it did.
+// dropDeadHead removes the first waiter of a queue if its client is away, or if it waits only for its step: its session
+// has ended, or its time is up. It reports whether it did.
 func (m *Machine) dropDeadHead(name string, applied *Applied) bool {
 	switch first, w, _ := m.queue.ceiling(queueKey{name: name}); {
 	case m.Ending(w.session):
-		m.endWait(name, first.place, UnknownSession, applied)
+		m.endWait(name, first.place, CauseSessionEnded, applied)
 	case w.until != Forever && w.until <= m.time:
 		m.timeOut(name, first.place, applied)
+	case m.away.len() > 0 && m.Away(m.identityOf(w.session), w.client):
+		m.endWait(name, first.place, CausePassedOver, applied)
 	default:
 		return false
 	}

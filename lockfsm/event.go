@@ -65,6 +65,7 @@ const (
 	CauseRevoked     // a Revoke
 	CauseMaximumOver // the grant has lasted for its maximum time
 	CauseLeaseOver   // the lease that was promised before the revocation has run out
+	CausePassedOver  // the waiter's turn has come while its client was away
 )
 
 var (
@@ -76,6 +77,7 @@ var (
 		CauseReleased: "released", CauseForced: "forced", CauseCanceled: "canceled", CauseClosed: "closed",
 		CauseExpired: "expired", CauseSessionEnded: "session_ended", CauseTimedOut: "timed_out",
 		CauseMinimumOver: "minimum_over", CauseRevoked: "revoked", CauseMaximumOver: "maximum_over", CauseLeaseOver: "lease_over",
+		CausePassedOver: "passed_over",
 	}
 )
 
@@ -141,13 +143,13 @@ func (m *Machine) ownerOfGrant(g *grant) string {
 	return m.ownerOf(g.session)
 }
 
-// causeOfLeaving returns the cause that corresponds to the answer of a waiter that is not granted its lock.
-func causeOfLeaving(answer Status) Cause {
-	switch answer {
-	case TimedOut:
-		return CauseTimedOut
-	case Canceled:
-		return CauseCanceled
+// answerToLeaving returns the answer for a waiter that leaves its queue without a grant.
+func answerToLeaving(why Cause) Status {
+	switch why {
+	case CauseTimedOut:
+		return TimedOut
+	case CauseCanceled, CausePassedOver:
+		return Canceled
 	}
-	return CauseSessionEnded
+	return UnknownSession
 }

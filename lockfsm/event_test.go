@@ -119,7 +119,7 @@ func TestARevokeThatPassesALockOnIsNamedInTheEvent(t *testing.T) {
 func TestKindsAndCausesOfLaterReleasesAreUnknown(t *testing.T) {
 	require.Equal(t, "present", EventPresent.String())
 	require.Equal(t, "unknown", (EventPresent + 1).String())
-	require.Equal(t, "unknown", (CauseLeaseOver + 1).String())
+	require.Equal(t, "unknown", (CausePassedOver + 1).String())
 }
 
 func TestTimesOfDayCountFromTheLastStamp(t *testing.T) {

@@ -34,6 +34,8 @@ func filledCommands() (commands []Command) {
 		}
 	}
 	exclusive, release, revoke := fieldtest.Fill(f, Acquire{}), fieldtest.Fill(f, Release{}), fieldtest.Fill(f, Revoke{})
+	exclusive.Client = 0
+	commands = append(commands, exclusive)
 	exclusive.WaitLimit = 0
 	commands = append(commands, exclusive)
 	exclusive.Shape, exclusive.Place, release.Place, revoke.Place = Exclusive, 0, 0, 0
@@ -76,6 +78,7 @@ func TestTheFingerprintCoversEveryField(t *testing.T) {
 		if _, acquires := example.(Acquire); acquires {
 			exemptions["lockfsm.Acquire.Place"] = "only a repetition has it"
 			exemptions["lockfsm.Acquire.WaitLimit"] = "a repetition has less time left"
+			exemptions["lockfsm.Acquire.Client"] = "a leader leaves it out until its version is in force"
 		}
 		audit := fieldtest.NewAudit(t, "the fingerprint", exemptions)
 		command := fieldtest.Fill(fieldtest.NewFiller(), example)

@@ -20,6 +20,7 @@ func (m *Machine) grantOrEnqueue(c *Acquire, first *grant) Result {
 	at := queueKey{c.Name, Place(m.revision)} // higher than all other places
 	newcomer := waiter{
 		session: c.Session, sequence: c.Sequence, since: m.time, until: Forever, value: c.Value, terms: m.termsOf(c), shape: c.Shape,
+		client: c.Client,
 	}
 	if c.Wait != Forever {
 		newcomer.until = m.time + c.Wait
@@ -82,6 +83,9 @@ func (m *Machine) indexWaiter(at queueKey, w *waiter, change int) {
 	if w.until != Forever {
 		m.waitersByDeadline.index(deadlineKey{w.until, at.place}, at.name, change)
 	}
+	if w.client != 0 {
+		m.countWaiter(m.clientOf(w), change)
+	}
 	if length := m.queued[at.name] + change; length > 0 {
 		m.queued[at.name] = length
 	} else {
@@ -112,18 +116,18 @@ func (m *Machine) endWaits(applied *Applied) {
 }
 
 func (m *Machine) timeOut(name string, place Place, applied *Applied) {
-	m.endWait(name, place, TimedOut, applied)
+	m.endWait(name, place, CauseTimedOut, applied)
 	m.totals.timedOut++
 }
 
 // endWait removes a waiter from its queue without a grant, and settles its Acquire with the reason.
-func (m *Machine) endWait(name string, place Place, why Status, applied *Applied) {
+func (m *Machine) endWait(name string, place Place, why Cause, applied *Applied) {
 	at := queueKey{name, place}
 	w := m.dequeue(at)
 	m.noteRoom(name)
 	applied.Work++
-	m.describeWait(m.record(EventLeft, causeOfLeaving(why)), at, &w)
-	m.settle(at, &w, Result{Status: why, Session: w.session, Place: place}, applied)
+	m.describeWait(m.record(EventLeft, why), at, &w)
+	m.settle(at, &w, Result{Status: answerToLeaving(why), Session: w.session, Place: place}, applied)
 }
 
 // settle reports the final answer of an Acquire that had waited, and stores it for repeated requests.
@@ -215,7 +219,7 @@ func (m *Machine) undoAcquire(acquire request, applied *Applied) {
 	switch {
 	case acquire.status == Waiting:
 		m.totals.cancels++
-		m.endWait(acquire.name, acquire.place, Canceled, applied)
+		m.endWait(acquire.name, acquire.place, CauseCanceled, applied)
 	case acquire.status == OK:
 		if g := m.grantAt(queueKey{acquire.name, acquire.place}); g.state == grantHeld || g.state == grantRevoked {
 			m.deleteNoticeOf(&g)
@@ -227,7 +231,7 @@ func (m *Machine) undoAcquire(acquire request, applied *Applied) {
 func (m *Machine) withdraw(c Withdraw, applied *Applied) Result {
 	if _, waits := m.queue.get(queueKey{c.Name, c.Place}); waits {
 		m.totals.cancels++
-		m.endWait(c.Name, c.Place, Canceled, applied)
+		m.endWait(c.Name, c.Place, CauseCanceled, applied)
 		return Result{Status: OK}
 	}
 	if g := m.grantAt(queueKey{c.Name, c.Place}); g.state != noGrant {

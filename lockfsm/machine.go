@@ -27,7 +27,7 @@ const maxTime = time.Duration(1) << 62
 // New returns the machine of a new cluster, before its first entry.
 func New() *Machine {
 	m := &Machine{}
-	m.version, m.groups, m.queued = Oldest, map[string]group{}, map[string]int{}
+	m.version, m.groups, m.queued, m.waitersOf = Oldest, map[string]group{}, map[string]int{}, map[clientKey]int{}
 	return m
 }
 
@@ -132,6 +132,8 @@ func (m *Machine) execute(command Command, applied *Applied) (Result, string) {
 		return m.cancel(c, applied)
 	case Withdraw:
 		return m.withdraw(c, applied), c.Name
+	case Presence:
+		return m.setPresence(c), ""
 	case Revoke:
 		return m.revoke(c, applied), c.Name
 	case Stamp:

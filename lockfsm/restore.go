@@ -29,6 +29,9 @@ func Restore(data []byte) (*Machine, error) {
 		readTree(r, m.readRevoked)
 		readTree(r, m.readNotice)
 	}
+	if r.version >= version11 {
+		readTree(r, m.readAway)
+	}
 	if err := r.end(); err != nil {
 		return nil, err
 	}
@@ -173,8 +176,15 @@ func (m *Machine) readWaiter(r *reader) (queueKey, bool) {
 		until:    time.Duration(r.signed()),
 		value:    r.blob(),
 		shape:    r.shape(),
+		client:   r.client(),
 	})
 	return at, true
+}
+
+func (m *Machine) readAway(r *reader) (clientKey, bool) {
+	client := clientKey{r.client(), r.text()}
+	m.away.set(client, struct{}{})
+	return client, true
 }
 
 // indexLocks derives what follows from the grants and the waiters.

@@ -13,7 +13,7 @@ const (
 
 	Busy              Status = 10 // the lock is held, and the Acquire had NoWait
 	TimedOut          Status = 11 // the caller's bounded wait ran out
-	Canceled          Status = 12 // a Cancel came before the grant
+	Canceled          Status = 12 // a Cancel came before the grant, or the waiter was passed over
 	UnknownSession    Status = 13 // never opened, closed, or expired
 	StaleToken        Status = 14 // of an older grant: its holder lost or released the lock
 	FutureToken       Status = 15 // no grant had this token yet

@@ -22,6 +22,7 @@ func (m *Machine) Snapshot() *Snapshot {
 	frozen.queue = m.queue.clone()
 	frozen.requests = m.requests.clone()
 	frozen.notices = m.notices.clone()
+	frozen.away = m.away.clone()
 	return &Snapshot{frozen}
 }
 
@@ -61,7 +62,7 @@ func (s *Snapshot) Encode() []byte {
 //	                    from version 7 on: the time of day of the grant; from version 9 on: shape, seat
 //	coholders number    from version 9 on: how many, then each as in locks, which has only the oldest grant of a lock
 //	waiters   number    how many, then each: name, place, session, sequence, since, until, value;
-//	                    from version 9 on: shape
+//	                    from version 9 on: shape; from version 11 on: client
 //	requests  number    how many, then each: session, sequence, fingerprint, kind, status, name,
 //	                    token, place, revision; from version 9 on: seat
 //	minimums  number    from version 4 on: how many, then each: name, place, length, owner;
@@ -69,6 +70,7 @@ func (s *Snapshot) Encode() []byte {
 //	maximums  number    from version 7 on: how many, then each: name, place, length
 //	revoked   number    from version 7 on: how many, then each: place, until, revocation
 //	notices   number    from version 7 on: how many, then each: session, revocation
+//	away      number    from version 11 on: how many, then each: client, identity
 //
 // A revocation is: number, name, token, by, reason, maximum time; from version 9 on: place.
 //
@@ -82,7 +84,8 @@ func (s *Snapshot) Chunks() iter.Seq[[]byte] {
 		w.buffer = appendHeader(w.buffer, &s.primary)
 		if s.writeSessions(w) && s.writeGrants(w) &&
 			writeTree(w, &s.queue, s.version.appendWaiter) && writeTree(w, &s.requests, s.version.appendStoredRequest) &&
-			s.writeTerms(w) && (s.version < version7 || writeTree(w, &s.notices, s.version.appendNotice)) {
+			s.writeTerms(w) && (s.version < version7 || writeTree(w, &s.notices, s.version.appendNotice)) &&
+			(s.version < version11 || writeTree(w, &s.away, appendAway)) {
 			yield(w.buffer)
 		}
 	}
@@ -287,7 +290,11 @@ func (v Version) appendWaiter(dst []byte, at queueKey, w waiter) []byte {
 	dst = binary.AppendUvarint(dst, uint64(w.sequence))
 	dst = binary.AppendVarint(dst, int64(w.since))
 	dst = binary.AppendVarint(dst, int64(w.until))
-	return v.appendShape(appendText(dst, w.value), w.shape)
+	return v.appendClient(v.appendShape(appendText(dst, w.value), w.shape), w.client)
+}
+
+func appendAway(dst []byte, client clientKey, _ struct{}) []byte {
+	return appendText(binary.AppendUvarint(dst, uint64(client.id)), client.identity)
 }
 
 func (v Version) appendStoredRequest(dst []byte, at requestKey, r request) []byte {

@@ -31,6 +31,7 @@ func TestTheSnapshotCarriesEveryField(t *testing.T) {
 	compareAndEmpty(audit, &sent.queue, &restored.queue)
 	compareAndEmpty(audit, &sent.requests, &restored.requests)
 	compareAndEmpty(audit, &sent.notices, &restored.notices)
+	compareAndEmpty(audit, &sent.away, &restored.away)
 	audit.Compare(sent.primary, restored.primary)
 }
 
@@ -62,7 +63,7 @@ func filledMachine() *Machine {
 	revocation, owner, asked := new(Revocation), new(account), new(terms)
 	f := fieldtest.NewFiller(
 		Newest, SessionID(7), sessionKey(7), revocation, owner, asked,
-		m.sessions, m.ending, m.grants, m.queue, m.requests, m.notices,
+		m.sessions, m.ending, m.grants, m.queue, m.requests, m.notices, m.away,
 	)
 	m.primary = fieldtest.Fill(f, primary{})
 	inQueue := fieldtest.Fill(f, queueKey{})
@@ -81,6 +82,7 @@ func filledMachine() *Machine {
 	m.grants.set(queueKey{inQueue.name, inQueue.place + 1}, revoked)
 	m.queue.set(queueKey{inQueue.name, inQueue.place + 2}, w)
 	m.notices.set(noticeKey{7, revocation.Number}, revocation)
+	m.away.set(fieldtest.Fill(f, clientKey{}), struct{}{})
 	return m
 }
 
@@ -100,6 +102,7 @@ func restoreUnchecked(t *testing.T, data []byte) *Machine {
 	readTree(r, m.readMaximum)
 	readTree(r, m.readRevoked)
 	readTree(r, m.readNotice)
+	readTree(r, m.readAway)
 	require.NoError(t, r.end())
 	return m
 }

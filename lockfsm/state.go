@@ -30,6 +30,7 @@ type primary struct {
 	queue    tree[queueKey, waiter]       // the waiters of each lock, in order of their places
 	requests tree[requestKey, request]    // stored answers, and Acquires that still wait
 	notices  tree[noticeKey, *Revocation] // that the clients of the sessions have not acknowledged; empty below version 7
+	away     tree[clientKey, struct{}]    // the clients that are marked, each of which has waiters
 
 	rulesRequired bool // false below version 8
 }
@@ -45,8 +46,9 @@ type indexes struct {
 	keptByEnd          tree[deadlineKey, string] // kept locks, by the end of their minimum time
 	revocationsByTime  tree[deadlineKey, string] // grants by the end of their maximum time, or of their wait once revoked
 	accounts           accounts
-	queued             map[string]int // the length of each queue that is not empty
-	variableBytes      int64          // the share in Bytes of names, values, terms, revocations and identities
+	queued             map[string]int    // the length of each queue that is not empty
+	waitersOf          map[clientKey]int // how many waiters name each client
+	variableBytes      int64             // the share in Bytes of names, values, terms, revocations and identities
 
 	// These have the shares: the grants of semaphores and of shared locks.
 	sharesByToken   tree[shareKey, string]
@@ -105,6 +107,7 @@ type waiter struct {
 	value    []byte
 	terms    *terms
 	shape    Shape
+	client   ClientID
 }
 
 // request is what is stored of a numbered command: enough to recognise it and to repeat its answer.

@@ -15,7 +15,7 @@ type Version uint8
 // Newest grows by design: a release that adds a version raises it, so don't depend on its value.
 const (
 	Oldest = version1
-	Newest = version10
+	Newest = version11
 )
 
 // HoldVersion is the first version in which all members know the call Hold of package server.
@@ -33,6 +33,9 @@ const ShapeVersion = version9
 // WaitLimitVersion is the first version in which an Acquire can have a WaitLimit.
 const WaitLimitVersion = version10
 
+// PresenceVersion is the first version in which a waiter can be passed over while its client is away.
+const PresenceVersion = version11
+
 const (
 	version1 Version = 1
 	version2 Version = 2 // encodes some numbers as differences
@@ -47,6 +50,7 @@ const (
 	version8  Version = 8  // see AccessVersion
 	version9  Version = 9  // see ShapeVersion
 	version10 Version = 10 // see WaitLimitVersion; its snapshots have the encoding of version 9
+	version11 Version = 11 // see PresenceVersion
 )
 
 // Supports tells whether a command can be written in this version. What a later version has added can't: an older
@@ -54,7 +58,8 @@ const (
 func (v Version) Supports(command Command) bool {
 	switch c := command.(type) {
 	case Acquire:
-		return (c.WaitLimit == 0 || v >= version10) && (c.Shape == Exclusive && c.Place == 0 || v >= version9) &&
+		return (c.Client == 0 || v >= version11) && (c.WaitLimit == 0 || v >= version10) &&
+			(c.Shape == Exclusive && c.Place == 0 || v >= version9) &&
 			(c.AtMost == 0 || v >= version7) && (c.AtLeast == 0 || v >= version4)
 	case Release:
 		return c.Place == 0 || v >= version9
@@ -70,6 +75,8 @@ func (v Version) Supports(command Command) bool {
 		return v >= version8 && v.Supports(c.Command)
 	case RequireRules:
 		return v >= version8
+	case Presence:
+		return v >= version11
 	}
 	return true
 }

@@ -89,6 +89,8 @@ const (
 	FileError
 	// Segments or snapshots of a stopped member are deleted, emptied or cut short.
 	LostFile
+	// A waiter hangs up around its turn, and dies or comes back.
+	Desertion
 
 	// Faults is the number of fault kinds. It grows by design when a release adds a kind, and so do the arrays
 	// that have this length.
@@ -108,7 +110,7 @@ var names = [Faults]string{
 	FailedSync: "failed-sync", FullDisk: "full-disk", BitRot: "bit-rot", Misdirected: "misdirected", Wipe: "wipe",
 	Members: "members", Upgrade: "upgrade", FullCOWDisk: "full-cow-disk", Rollback: "rollback",
 	GracefulStop: "graceful-stop", HungDisk: "hung-disk", Trap: "trap", Garble: "garble", Dismissal: "dismissal",
-	FileError: "file-error", LostFile: "lost-file",
+	FileError: "file-error", LostFile: "lost-file", Desertion: "desertion",
 }
 
 func (f Fault) String() string { return names[f] }

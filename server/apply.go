@@ -128,7 +128,9 @@ func (s *Server) answer(index raft.Index) {
 	if !s.proposals.take(index, &p) {
 		return
 	}
+	s.notePresent(p.call)
 	for i, c := range p.renewals {
+		s.notePresent(c)
 		s.answerRenewal(c, p.by, s.applied.Renewals[i].Status)
 	}
 	if p.renewals == nil {

@@ -32,9 +32,10 @@ type BatchItem struct {
 	// Names takes the place of Name, and asks for up to 16 exclusive locks. The ticket is held only while it has all.
 	Names []string
 
-	// These two may differ from call to call.
-	WaitLimit time.Duration // see lockfsm.Acquire; when the wait has run out, the ticket is answered with HoldBusy
-	Yields    bool          // the client has an earlier waiter for the name: see further_waiters.go
+	// These may differ from call to call.
+	WaitLimit time.Duration    // see lockfsm.Acquire; when the wait has run out, the ticket is answered with HoldBusy
+	Yields    bool             // the client has an earlier waiter for the name: see further_waiters.go
+	Client    lockfsm.ClientID // see lockfsm.Acquire; a ticket that was passed over is answered with HoldLost
 }
 
 // TicketAction says what to do with a ticket. The numbers are on the wire and never change.

@@ -52,6 +52,9 @@ func (s *Server) startItems(b *batch) {
 			if b.answers[i].State != 0 || urgent != (item.renews() || item.Action != HoldTicket) {
 				continue
 			}
+			if item.Action != HoldTicket || !item.mayWait() || !s.hasPresence() {
+				item.Client = 0
+			}
 			t := &ticket{BatchItem: item, batch: b, index: i}
 			if item.Action == HoldTicket {
 				t.order = lockset.Order(item.Names)

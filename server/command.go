@@ -15,6 +15,10 @@ func (s *Server) handleCall(asked Call) {
 		panic("server: a call needs an ID of its own")
 	}
 	s.statistics.Calls++
+	if acquire, is := asked.Request.(lockfsm.Acquire); is && acquire.Client != 0 && !s.hasPresence() {
+		acquire.Client = 0
+		asked.Request = acquire
+	}
 	traits := operation.Of(asked.Request)
 	asked.Request = asTicket(asked.Request)
 	switch c := s.calls.add(asked, &traits); {
@@ -157,10 +161,10 @@ func clientMessage(err error) string {
 }
 
 // withdraw takes back an Acquire, with the next Drain or as soon after it as the log has room.
-func (s *Server) withdraw(w lockfsm.Withdraw) { s.withdrawals = append(s.withdrawals, w) }
+func (s *Server) withdraw(w lockfsm.Withdraw) { s.ownCommands = append(s.ownCommands, w) }
 
-func (s *Server) proposeWithdrawals() {
-	for len(s.withdrawals) > 0 && s.propose(s.withdrawals[0], proposal{}) == nil {
-		s.withdrawals = s.withdrawals[1:]
+func (s *Server) proposeOwnCommands() {
+	for len(s.ownCommands) > 0 && s.propose(s.ownCommands[0], proposal{}) == nil {
+		s.ownCommands = s.ownCommands[1:]
 	}
 }

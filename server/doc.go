@@ -45,6 +45,9 @@
 // the place of such an Acquire in the queue, and the shell shows that place to the next leader (Resume). A new leader
 // keeps the places that it finds for a few election timeouts, and then withdraws those that no caller has resumed.
 //
+// If a client that has asked for it hangs up, the leader marks it as away, and its waiters are passed over until it
+// calls again (presence.go).
+//
 // # Time
 //
 // Sessions end by log entries. The leader proposes them when the sessions' deadlines have come in cluster time

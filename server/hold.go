@@ -37,7 +37,7 @@ const (
 	HoldHeld                            // granted, and renewed in the log
 	HoldNotRenewed                      // no leader could be asked: the lease of the last HoldHeld runs on
 	HoldBusy                            // another client holds the lock, and this one would not wait, or no longer
-	HoldLost                            // the ticket has ended, or its lock was revoked or released by its token
+	HoldLost                            // the ticket has ended or was passed over, or its lock was revoked or released by its token
 	HoldReleased                        // answers every Unhold
 )
 

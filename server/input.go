@@ -28,7 +28,7 @@ type Origin struct {
 }
 
 // Hangup says that the caller no longer waits for the answer. An Acquire without a sequence number is withdrawn,
-// because it can't be repeated.
+// because it can't be repeated. A client that has no other call for a lock is marked as away.
 type Hangup struct{ ID CallID }
 
 // Stop asks the node to hand its leadership over and to accept no more calls. Server.Stopped tells when that is done.

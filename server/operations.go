@@ -141,6 +141,7 @@ func versionOf(a lockfsm.Acquire) lockfsm.Version {
 	case a.Shape != lockfsm.Exclusive || a.Place != 0:
 		return lockfsm.ShapeVersion
 	}
+	a.Client = 0 // it is left out until its version is in force
 	version := lockfsm.Oldest
 	for (a.AtLeast != 0 || a.AtMost != 0) && !version.Supports(a) {
 		version++

@@ -137,5 +137,5 @@ func (s *Server) failCalls() {
 		}
 	}
 	s.proposals, s.renewals, s.orphans = proposals{}, renewals{}, orphans{}
-	s.withdrawals = nil // the next leader finds the orphaned waits by itself: see collectOrphans
+	s.ownCommands = nil // the next leader finds the orphaned waits by itself: see collectOrphans
 }

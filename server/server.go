@@ -65,8 +65,8 @@ type Server struct {
 	stamps         stamps
 	gate           gate
 	requirement    requirement
-	// withdrawals are proposed as soon as the log has room.
-	withdrawals     []lockfsm.Withdraw
+	// ownCommands are withdrawals and changes of presence, which are proposed as soon as the log has room.
+	ownCommands     []lockfsm.Command
 	orphans         orphans
 	expiry          expiry
 	handover        handover
@@ -169,7 +169,9 @@ func (s *Server) Step(now time.Duration, input Input) {
 	case operation.HandOver:
 		s.handOverInTurn(func(id raft.ID) bool { return slices.Contains(in.To, id) })
 	case Hangup:
-		s.hangup(s.calls.byID[in.ID])
+		s.handleHangup(s.calls.byID[in.ID])
+	case operation.RelayLost:
+		s.hangup(s.calls.byID[CallID(in.Call)])
 	case raft.Room:
 		s.stepNode(in)
 		s.noteRoom(in)
@@ -222,13 +224,13 @@ func (s *Server) Drain(out *Output) {
 	s.handOverWithoutRules()
 	s.dispatchHeld()
 	s.dispatchUnsupported()
-	s.proposeWithdrawals()
+	s.proposeOwnCommands()
 	s.submitBacklog()
 	if s.renewalsDue() {
 		s.proposeRenewals()
 	}
 	s.renewals.entryPending = false
-	refused := len(s.withdrawals)
+	refused := len(s.ownCommands)
 	s.node.Drain(&s.output)
 	s.apply()
 	if s.LacksRules() {
@@ -242,7 +244,7 @@ func (s *Server) Drain(out *Output) {
 	s.noteHandover()
 	s.noteChange()
 	s.checkCalls()
-	s.followsUp = s.renewals.entryPending || len(s.withdrawals) > refused
+	s.followsUp = s.renewals.entryPending || len(s.ownCommands) > refused
 	out.Record = s.output.Record
 	out.Send = s.output.Send
 	out.Replies = append(out.Replies[:0], s.replies...)

@@ -14,6 +14,7 @@ type call struct {
 	weight  int  // for how many calls in flight it counts
 	isPage  bool // it asks for a page of a listing
 	mayWait bool // it is an Acquire that may wait for its lock
+	client  client
 	hungUp  bool // it stays in its stage although its caller has gone, and gets no answer
 
 	stage          stage
@@ -56,10 +57,11 @@ const (
 // table holds the calls in flight. Each is in the list of its stage, in the order of arrival, and only add and move
 // change that. So the counters follow from the calls.
 type table struct {
-	byID    map[CallID]*call
-	lists   [ended]callList
-	byPlace map[lockfsm.Place][]*call // the stage forLock; a repeated Acquire waits beside the first one
-	unused  *call                     // a list of records for further calls
+	byID     map[CallID]*call
+	lists    [ended]callList
+	byPlace  map[lockfsm.Place][]*call // the stage forLock; a repeated Acquire waits beside the first one
+	byClient map[client]int            // how many calls each client has
+	unused   *call                     // a list of records for further calls
 
 	arrivals uint64
 	inFlight int // the weight of the calls that count towards Config.MaxCalls
@@ -73,7 +75,7 @@ type callList struct {
 }
 
 func newTable() table {
-	return table{byID: map[CallID]*call{}, byPlace: map[lockfsm.Place][]*call{}}
+	return table{byID: map[CallID]*call{}, byPlace: map[lockfsm.Place][]*call{}, byClient: map[client]int{}}
 }
 
 // add makes the record of a call whose request has these traits.
@@ -87,6 +89,9 @@ func (t *table) add(asked Call, traits *operation.Traits) *call {
 	*c = call{Call: asked, weight: traits.Weight(), isPage: traits.Page, mayWait: acquires && traits.MayWait}
 	if c.ID != 0 {
 		t.byID[c.ID] = c
+	}
+	if c.client = clientOf(&asked); c.client.id != 0 {
+		t.byClient[c.client]++
 	}
 	t.link(c)
 	return c
@@ -109,8 +114,13 @@ func (t *table) move(c *call, to stage) {
 	t.unlink(c)
 	if c.stage = to; to != ended {
 		t.link(c)
-	} else {
-		delete(t.byID, c.ID)
+		return
+	}
+	delete(t.byID, c.ID)
+	if c.client.id != 0 {
+		if t.byClient[c.client]--; t.byClient[c.client] == 0 {
+			delete(t.byClient, c.client)
+		}
 	}
 }
 

@@ -77,7 +77,7 @@ func (t *ticket) acquireAt(step int) lockfsm.Acquire {
 	a := lockfsm.Acquire{
 		Request: lockfsm.Request{Session: t.Ticket, Sequence: holdSequence},
 		Name:    t.Name, Value: t.Value, Wait: lockfsm.Forever, WaitLimit: t.WaitLimit,
-		AtLeast: t.AtLeast, AtMost: t.AtMost, Shape: t.Shape,
+		AtLeast: t.AtLeast, AtMost: t.AtMost, Shape: t.Shape, Client: t.Client,
 	}
 	if t.isSet() {
 		a.Name, a.Sequence = t.Names[t.order[step]], lockfsm.Sequence(len(t.order)-step)

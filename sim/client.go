@@ -54,6 +54,9 @@ type client struct {
 	backlog        []environment.Event
 	timerAt        time.Duration
 
+	namesItself bool        // see id
+	desertion   *draw.Draws // of the one that is planned, or nil
+
 	leaseUntil time.Duration // the end of the lease that was last recorded
 
 	workers        []*worker

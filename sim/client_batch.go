@@ -96,7 +96,7 @@ func (t *ticketClient) item() server.BatchItem {
 			item.Name = ""
 		}
 		if t.Stage == oracle.Waiting && t.Request.Ticket != 0 {
-			item.WaitLimit = t.WaitLimit
+			item.WaitLimit, item.Client = t.WaitLimit, t.client.id()
 		}
 		t.varyWait(&item)
 		return item

@@ -212,6 +212,7 @@ func (w *worker) ask(wanted oracle.Claim, wait time.Duration) {
 	if wait > 0 && c.place%2 == 1 && c.world.judge.Model().Version >= lockfsm.WaitLimitVersion { // as for a deadline in Go
 		input.Wait, input.WaitLimit = lockfsm.Forever, wait
 	}
+	input.Client = c.id()
 	c.step(input)
 }
 

@@ -111,6 +111,7 @@ func drawKnobs(c Config) knobs {
 	k.drawWaits(c)
 	k.drawMinimums(c)
 	k.drawDirectWrites(c)
+	k.drawDesertions(c)
 	k.drawVariety(c)
 	k.drawRevocations(c)
 	k.drawAccess(c)

@@ -61,9 +61,16 @@ func (w *world) identityOf(c *call) string {
 	case !w.knobs.hasRules():
 		return ""
 	case c.caller != nil:
-		return fmt.Sprint(clientIdentity, c.caller.client+1)
+		return w.identityOfClient(int(c.caller.client))
 	case c.line != nil:
 		return oracle.ScriptIdentity
 	}
 	return cmp.Or(c.identity, oracle.OperatorIdentity)
+}
+
+func (w *world) identityOfClient(place int) string {
+	if !w.knobs.hasRules() {
+		return ""
+	}
+	return fmt.Sprint(clientIdentity, place+1)
 }

@@ -58,11 +58,12 @@ func (m *member) askAndMaybeHangUp(c *call, d draw.Draws) {
 func (m *member) submit(c *call) {
 	m.lastCall++
 	m.calls[m.lastCall] = c
+	from := m.world.identityOf(c)
 	m.world.judge.Arrives(m, m.lastCall, oracle.Call{
-		Request: c.request, Identity: c.identity, MustRefuse: c.refused, Erratic: c.erratic,
+		Request: c.request, From: from, Identity: c.identity, MustRefuse: c.refused, Erratic: c.erratic,
 		Mistaken: c.caller != nil && m.world.knobs.mistakes > 0,
 	})
-	m.Step(server.Call{ID: m.lastCall, Request: c.request, From: server.Origin{Identity: m.world.identityOf(c)}})
+	m.Step(server.Call{ID: m.lastCall, Request: c.request, From: server.Origin{Identity: from}})
 }
 
 // hangUp tells the server that a caller is gone.

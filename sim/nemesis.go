@@ -45,6 +45,7 @@ var attacks = [schedule.Faults]func(*nemesis, *attack) bool{
 	schedule.Members: (*nemesis).changeMembers, schedule.Upgrade: (*nemesis).installProgram, schedule.FullCOWDisk: (*nemesis).harmDisk,
 	schedule.Rollback: (*nemesis).rollBack, schedule.GracefulStop: (*nemesis).stopGracefully, schedule.HungDisk: (*nemesis).hangDisk,
 	schedule.Dismissal: (*nemesis).dismiss, schedule.FileError: (*nemesis).harmDisk, schedule.LostFile: (*nemesis).harmDisk,
+	schedule.Desertion: (*nemesis).planDesertion,
 }
 
 func newNemesis(w *world) *nemesis {

@@ -123,6 +123,8 @@ func describeWaitEnd(e *lockfsm.Event, command lockfsm.Command) string {
 		return "has timed out"
 	case e.Cause == lockfsm.CauseSessionEnded:
 		return "is dropped, because its session has ended"
+	case e.Cause == lockfsm.CausePassedOver:
+		return "is passed over, because its client is away"
 	case e.Cause == lockfsm.CauseCanceled && withdraws:
 		return "is withdrawn, because its caller is gone"
 	case e.Cause == lockfsm.CauseCanceled:

@@ -89,6 +89,7 @@ func (w observer) Granted(h *lockmodel.Holder) {
 	}
 	w.strayAtGrant(h.Session, oracle.ClaimOf(h))
 	w.revoker.noteGrant(h)
+	w.desertAfter(h)
 }
 
 func (w observer) GrantEnds(h *lockmodel.Holder) {

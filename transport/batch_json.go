@@ -57,6 +57,8 @@ func (r *plainReader) ticket() *lockdv1.TicketRequest {
 			t.WaitMs, field = uint32(r.number(math.MaxUint32)), 14
 		case "yields":
 			t.Yields, field = r.boolean(), 15
+		case "client":
+			t.Client, field = r.number(math.MaxUint64), 16
 		case "action":
 			action, known := lockdv1.TicketRequest_Action_value[string(r.text())]
 			r.require(known)

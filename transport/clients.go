@@ -137,7 +137,7 @@ func NewClients(config ClientsConfig) *Clients {
 	if config.Peers != nil {
 		c.relay = newRelay(config.Peers, config.MaxRelayed, c.closing)
 		c.SetLeaderTimeout(config.LeaderTimeout)
-		c.serve(config.Peers.relayed, budget().Clients.AdmitMember, grpc.NewServer(append(commonOptions(), grpc.InTapHandle(admitRelayed), grpc.UnaryInterceptor(markRelayed))...))
+		c.serve(config.Peers.relayed, budget().Clients.AdmitMember, grpc.NewServer(append(commonOptions(), grpc.InTapHandle(admitRelayed), grpc.UnaryInterceptor(noteUse))...))
 	}
 	c.framed = newFramedService(c)
 	if config.Authenticate != nil && requiresCertificate(config.TLS) {

@@ -31,6 +31,7 @@ const (
 type conversation struct {
 	clients *Clients
 	slot    *connlimit.Slot // of the connection
+	relay   *connlimit.Slot // see relayIn
 	from    server.Origin
 	proof   *proof
 	framed  bool
@@ -247,6 +248,9 @@ func (s *streamCall) Answer(answer server.Answer, leader wire.Address) {
 }
 
 func (s *streamCall) Wake() { s.conversation.wake() }
+
+// RelayLost tells the node whether a hang-up comes from the loss of the member that has relayed the call.
+func (s *streamCall) RelayLost() bool { return s.conversation.relay.Released() }
 
 // Framed tells the node's inbox which calls come from the goroutine that reads all framed connections, and what they
 // weigh.

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/tap"
 
+	"lockd/internal/product/connlimit"
 	"lockd/server"
 )
 
@@ -52,5 +53,19 @@ func admitRelayed(ctx context.Context, call *tap.Info) (context.Context, error) 
 	if identities := call.Header.Get(identityKey); len(identities) > 0 {
 		origin.Identity = identities[0]
 	}
-	return chargeCall(withOrigin(ctx, origin), call)
+	return chargeCall(context.WithValue(withOrigin(ctx, origin), relayedKey{}, true), call)
+}
+
+// relayedKey marks the context of a call that another member has relayed. Such a call is not relayed again.
+type relayedKey struct{}
+
+func isRelayed(ctx context.Context) bool { return ctx.Value(relayedKey{}) != nil }
+
+// relayIn returns the slot of the connection on which another member has relayed a call, or nil. If only its client
+// hangs up, that connection stays open.
+func relayIn(ctx context.Context) *connlimit.Slot {
+	if !isRelayed(ctx) {
+		return nil
+	}
+	return slotIn(ctx)
 }

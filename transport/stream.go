@@ -43,7 +43,7 @@ func (c *Clients) converse(rpc grpc.ServerStream, leadership <-chan struct{}) er
 func (c *Clients) newStream(rpc grpc.ServerStream, leadership <-chan struct{}) *stream {
 	woken := make(chan struct{}, 1)
 	conversation := c.newConversation(slotIn(rpc.Context()), originIn(rpc.Context()), func() { signal(woken) })
-	conversation.proof = proofIn(rpc.Context())
+	conversation.proof, conversation.relay = proofIn(rpc.Context()), relayIn(rpc.Context())
 	return &stream{conversation, rpc, leadership, woken}
 }
 

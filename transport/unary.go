@@ -161,15 +161,6 @@ func refusalError(refusal server.Refusal) error {
 	return err
 }
 
-// relayedKey marks the context of a call that another member has relayed. Such a call is not relayed again.
-type relayedKey struct{}
-
-func markRelayed(ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-	return noteUse(context.WithValue(ctx, relayedKey{}, true), request, info, handler)
-}
-
-func isRelayed(ctx context.Context) bool { return ctx.Value(relayedKey{}) != nil }
-
 // leaderSearch carries out the search for a leader that executes a unary call.
 type leaderSearch struct {
 	leadersearch.Search

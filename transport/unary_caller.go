@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/grpc/status"
 
+	"lockd/internal/product/connlimit"
 	"lockd/lockfsm"
 	"lockd/server"
 	"lockd/wire"
@@ -17,6 +18,7 @@ type unaryCaller struct {
 	queued      chan lockfsm.Place
 	abandoned   atomic.Bool // the client has disconnected
 	undelivered func(server.Answer)
+	relay       *connlimit.Slot // see relayIn
 }
 
 type nodeAnswer struct {
@@ -38,6 +40,9 @@ func (s *unaryCaller) Queued(place lockfsm.Place) { s.queued <- place }
 // Wake implements Caller.
 func (s *unaryCaller) Wake() {}
 
+// RelayLost is like that of a streamCall.
+func (s *unaryCaller) RelayLost() bool { return s.relay.Released() }
+
 // abandon is called when the client has disconnected. An answer may have come in the meantime.
 func (s *unaryCaller) abandon() {
 	s.abandoned.Store(true)
@@ -54,7 +59,7 @@ func (s *unaryCaller) discardAnswer() {
 
 // ask hands a request to the node and waits for the answer, or until ctx ends.
 func (c *Clients) ask(ctx context.Context, request server.Request) (nodeAnswer, error) {
-	caller := &unaryCaller{answers: make(chan nodeAnswer, 1), undelivered: func(server.Answer) {}}
+	caller := &unaryCaller{answers: make(chan nodeAnswer, 1), undelivered: func(server.Answer) {}, relay: relayIn(ctx)}
 	acquire := unsequencedIn(ctx)
 	if acquire != nil {
 		request = acquire.prepare(ctx, c, request.(lockfsm.Acquire), caller)

@@ -26,7 +26,7 @@ func batchToProto(b server.HoldBatch) (*lockdv1.HoldBatchRequest, error) {
 			NoWait: item.NoWait, Owner: item.Owner, Value: string(item.Value), AtLeastMs: uint32(item.AtLeast.Milliseconds()),
 			AtMostMs: uint32(item.AtMost.Milliseconds()), Action: lockdv1.TicketRequest_Action(item.Action),
 			Seats: seatsToProto(item.Shape), Shared: item.Shape == lockfsm.Shared, Names: item.Names,
-			WaitMs: uint32(item.WaitLimit.Milliseconds()), Yields: item.Yields,
+			WaitMs: uint32(item.WaitLimit.Milliseconds()), Yields: item.Yields, Client: uint64(item.Client),
 		})
 	}
 	return m, nil
@@ -75,6 +75,7 @@ func itemFromProto(m *lockdv1.TicketRequest) server.BatchItem {
 		},
 		AtLeast: milliseconds(m.GetAtLeastMs()), AtMost: milliseconds(m.GetAtMostMs()), Action: server.TicketAction(m.GetAction()),
 		Shape: shapeFromProto(m), Names: append([]string(nil), names...), WaitLimit: milliseconds(m.GetWaitMs()), Yields: m.GetYields(),
+		Client: lockfsm.ClientID(m.GetClient()),
 	}
 }
 

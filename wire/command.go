@@ -59,11 +59,11 @@ func closeFromProto(m *lockdv1.CloseSessionRequest) lockfsm.Close {
 // acquireToProto takes the newer message only for what the older one can't say, so that older servers understand the
 // rest.
 func acquireToProto(a lockfsm.Acquire) proto.Message {
-	if a.AtMost != 0 || a.Shape != lockfsm.Exclusive || a.Place != 0 || a.WaitLimit != 0 {
+	if a.AtMost != 0 || a.Shape != lockfsm.Exclusive || a.Place != 0 || a.WaitLimit != 0 || a.Client != 0 {
 		return &lockdv1.AcquireStrictRequest{
 			Name: a.Name, Value: string(a.Value), Wait: waitToProto(a.Wait), AtLeast: duration(a.AtLeast), AtMost: duration(a.AtMost),
 			Seats: seatsToProto(a.Shape), Shared: a.Shape == lockfsm.Shared, Place: uint64(a.Place), WaitLimit: duration(a.WaitLimit),
-			Session: uint64(a.Session), Sequence: uint64(a.Sequence), Acknowledged: uint64(a.Acknowledged),
+			Session: uint64(a.Session), Sequence: uint64(a.Sequence), Acknowledged: uint64(a.Acknowledged), Client: uint64(a.Client),
 		}
 	}
 	return &lockdv1.AcquireRequest{
@@ -93,7 +93,7 @@ func strictAcquireFromProto(m *lockdv1.AcquireStrictRequest) (lockfsm.Acquire, e
 	if err != nil {
 		return a, err
 	}
-	a.Shape, a.Place = shapeFromProto(m), lockfsm.Place(m.GetPlace())
+	a.Shape, a.Place, a.Client = shapeFromProto(m), lockfsm.Place(m.GetPlace()), lockfsm.ClientID(m.GetClient())
 	if a.WaitLimit, err = span("wait limit", m.GetWaitLimit()); err != nil {
 		return a, err
 	}

@@ -277,7 +277,7 @@ func drawGrant(t *rapid.T) server.Grant {
 	grant := server.Grant{
 		Token: draw[lockfsm.Token](t, "token"), Owner: rapid.String().Draw(t, "owner"), Duration: drawTime(t, "duration"),
 		GrantedAt: lockfsm.UnixTime(rapid.Int64Range(-1<<44, 1<<44).Draw(t, "granted at")),
-		Cause:     lockfsm.Cause(rapid.IntRange(0, int(lockfsm.CauseLeaseOver)).Draw(t, "cause")),
+		Cause:     lockfsm.Cause(rapid.IntRange(0, int(lockfsm.CausePassedOver)).Draw(t, "cause")),
 	}
 	if grant.WaitKnown = rapid.Bool().Draw(t, "wait known"); grant.WaitKnown {
 		grant.Waited = drawTime(t, "waited")

@@ -38,7 +38,7 @@ func appendPlain(dst []byte, call Call) ([]byte, bool) {
 			return dst, false
 		}
 		field := protowire.Number(acquireField)
-		if r.Shape != lockfsm.Exclusive || r.WaitLimit != 0 {
+		if r.Shape != lockfsm.Exclusive || r.WaitLimit != 0 || r.Client != 0 {
 			field = strictField
 		}
 		dst, at := beginField(appendNumber(dst, idField, call.ID), field)
@@ -66,7 +66,7 @@ func appendAcquire(dst []byte, a lockfsm.Acquire) []byte {
 	dst = appendNumber(dst, 4, uint64(a.Acknowledged))
 	dst = appendDuration(dst, 5, waitToProto(a.Wait))
 	dst = appendShape(appendText(dst, 6, a.Value), 9, a.Shape)
-	return appendDuration(dst, 12, duration(a.WaitLimit))
+	return appendNumber(appendDuration(dst, 12, duration(a.WaitLimit)), 13, uint64(a.Client))
 }
 
 // appendShape writes the field seats, and the field shared that follows it.
@@ -285,6 +285,7 @@ func (f *fields) strictAcquire() lockfsm.Acquire {
 	a.Shape = shapeOf(uint32(f.number(9)), f.number(10) != 0)
 	var limit durationpb.Duration
 	f.duration(12, &limit)
+	a.Client = lockfsm.ClientID(f.number(13))
 	var err error
 	a.WaitLimit, err = span("wait limit", &limit)
 	f.odd = f.odd || err != nil || a.Sequence == 0

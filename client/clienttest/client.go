@@ -72,7 +72,8 @@ func (c *Cluster) Expire(holder *client.Client) {
 }
 
 // Cut breaks the connections of a client, and refuses new ones until Reconnect. The client keeps its locks until their
-// leases end, and its calls wait for the servers. Other clients are not affected.
+// leases end, and its calls wait for the servers. A waiter whose turn comes meanwhile is passed over, and queues again
+// after Reconnect. Other clients are not affected.
 func (c *Cluster) Cut(of *client.Client) {
 	c.t.Helper()
 	c.processOf(of).network.cut()

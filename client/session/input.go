@@ -60,6 +60,8 @@ type Acquire struct {
 	Shape lockfsm.Shape
 	// WaitLimit bounds a Wait of lockfsm.Forever: see lockfsm.Acquire.
 	WaitLimit time.Duration
+	// Client lets the waiter be passed over, which is reported as Refused with lockfsm.Canceled: see lockfsm.Acquire.
+	Client lockfsm.ClientID
 }
 
 // Release releases a granted lock. Before the grant it acts like Cancel. From this step on the lock is not held. A

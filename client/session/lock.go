@@ -60,7 +60,7 @@ func (s *Session) acquire(input Acquire) {
 		l.request = s.addNumbered(&request{
 			command: lockfsm.Acquire{
 				Name: input.Name, Value: input.Value, Wait: input.Wait, AtLeast: input.AtLeast, AtMost: input.AtMost, Shape: input.Shape,
-				WaitLimit: input.WaitLimit,
+				WaitLimit: input.WaitLimit, Client: input.Client,
 			},
 			lock: l,
 		})

@@ -594,7 +594,11 @@ type AcquireStrictRequest struct {
 	// Ends a negative `wait` after this time in the queue, for a client that also has a deadline of its own. Unlike a
 	// positive `wait`, such a request may be refused at half of a quota, if its session already waits for the name.
 	// It is refused as UNSUPPORTED until all members of the cluster know it.
-	WaitLimit     *durationpb.Duration `protobuf:"bytes,12,opt,name=wait_limit,json=waitLimit,proto3" json:"wait_limit,omitempty"`
+	WaitLimit *durationpb.Duration `protobuf:"bytes,12,opt,name=wait_limit,json=waitLimit,proto3" json:"wait_limit,omitempty"`
+	// A random number that is the same in all requests of one process. It lets the waiter be passed over: if its turn
+	// comes after the process has hung up, and before a request with this number has arrived, it ends with CANCELED. Zero:
+	// the waiter keeps its place. It has no effect until all members of the cluster know it.
+	Client        uint64 `protobuf:"varint,13,opt,name=client,proto3" json:"client,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -711,6 +715,13 @@ func (x *AcquireStrictRequest) GetWaitLimit() *durationpb.Duration {
 		return x.WaitLimit
 	}
 	return nil
+}
+
+func (x *AcquireStrictRequest) GetClient() uint64 {
+	if x != nil {
+		return x.Client
+	}
+	return 0
 }
 
 type RevokeRequest struct {
@@ -1884,7 +1895,7 @@ type Event struct {
 	// synced    the present state is complete
 	// progress  the member hears a leader, and nothing has happened; sent after 3 seconds of silence
 	// queued    an Acquire has joined the queue
-	// left      a waiter has left the queue; `cause` is timed_out, canceled or session_ended
+	// left      a waiter has left the queue; `cause` is timed_out, canceled, session_ended or passed_over
 	// granted   the lock was granted
 	// revoked   the grant was revoked, and "ended" will follow; `cause` is revoked or maximum_over
 	// ended     the holder no longer has the lock; `cause` is released, closed, expired, session_ended, canceled, forced
@@ -2500,7 +2511,9 @@ type TicketRequest struct {
 	WaitMs uint32 `protobuf:"varint,14,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
 	// The client has an earlier waiter for the same lock. While the caller's identity uses more than half of its quota of
 	// sessions or waiters, the item is DEFERRED unless it was granted its lock. It may differ from call to call.
-	Yields        bool `protobuf:"varint,15,opt,name=yields,proto3" json:"yields,omitempty"`
+	Yields bool `protobuf:"varint,15,opt,name=yields,proto3" json:"yields,omitempty"`
+	// As in AcquireStrictRequest. Send it in each call while the ticket waits. A ticket that was passed over is LOST.
+	Client        uint64 `protobuf:"varint,16,opt,name=client,proto3" json:"client,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2640,13 +2653,21 @@ func (x *TicketRequest) GetYields() bool {
 	return false
 }
 
+func (x *TicketRequest) GetClient() uint64 {
+	if x != nil {
+		return x.Client
+	}
+	return 0
+}
+
 type HoldBatchResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One for each item of the request, in the same order.
 	Tickets []*TicketResponse `protobuf:"bytes,1,rep,name=tickets,proto3" json:"tickets,omitempty"`
 	// Where the leader serves HTTP, as host:port. Empty: not known.
 	Leader string `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
-	// The cluster version in force. From 10 on, items may have `wait_ms` and `yields`. Zero: the server is too old to say.
+	// The cluster version in force. From 10 on, items may have `wait_ms` and `yields`, and from 11 on `client`. Zero: the
+	// server is too old to say.
 	ClusterVersion uint32 `protobuf:"varint,3,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -6689,7 +6710,7 @@ var File_lockd_v1_lockd_proto protoreflect.FileDescriptor
 
 const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\n" +
-	"\x14lockd/v1/lockd.proto\x12\blockd.v1\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb1\x03\n" +
+	"\x14lockd/v1/lockd.proto\x12\blockd.v1\x1a\x1cgoogle/api/annotations.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc9\x03\n" +
 	"\x14AcquireStrictRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x1a\n" +
@@ -6704,7 +6725,8 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	" \x01(\bR\x06shared\x12\x14\n" +
 	"\x05place\x18\v \x01(\x04R\x05place\x128\n" +
 	"\n" +
-	"wait_limit\x18\f \x01(\v2\x19.google.protobuf.DurationR\twaitLimit\"\x89\x01\n" +
+	"wait_limit\x18\f \x01(\v2\x19.google.protobuf.DurationR\twaitLimit\x12\x16\n" +
+	"\x06client\x18\r \x01(\x04R\x06client\"\x89\x01\n" +
 	"\rRevokeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\x04R\x05token\x12\x0e\n" +
@@ -6866,7 +6888,7 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\v_revocation\"Y\n" +
 	"\x10HoldBatchRequest\x121\n" +
 	"\atickets\x18\x01 \x03(\v2\x17.lockd.v1.TicketRequestR\atickets\x12\x12\n" +
-	"\x04wait\x18\x02 \x01(\bR\x04wait\"\xc5\x03\n" +
+	"\x04wait\x18\x02 \x01(\bR\x04wait\"\xdd\x03\n" +
 	"\rTicketRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06ticket\x18\x02 \x01(\x04R\x06ticket\x12\x14\n" +
@@ -6884,7 +6906,8 @@ const file_lockd_v1_lockd_proto_rawDesc = "" +
 	"\x06shared\x18\f \x01(\bR\x06shared\x12\x14\n" +
 	"\x05names\x18\r \x03(\tR\x05names\x12\x17\n" +
 	"\await_ms\x18\x0e \x01(\rR\x06waitMs\x12\x16\n" +
-	"\x06yields\x18\x0f \x01(\bR\x06yields\"+\n" +
+	"\x06yields\x18\x0f \x01(\bR\x06yields\x12\x16\n" +
+	"\x06client\x18\x10 \x01(\x04R\x06client\"+\n" +
 	"\x06Action\x12\b\n" +
 	"\x04HOLD\x10\x00\x12\v\n" +
 	"\aRELEASE\x10\x01\x12\n" +

@@ -70,14 +70,14 @@ func Backup() Exchange {
 func Resume() server.Resume {
 	resume := fieldtest.Fill(newFiller(), server.Resume{})
 	resume.Acquire.Sequence, resume.Acquire.AtLeast, resume.Acquire.AtMost = 0, 0, 0
-	resume.Acquire.Shape, resume.Acquire.Place, resume.Acquire.WaitLimit = lockfsm.Exclusive, 0, 0
+	resume.Acquire.Shape, resume.Acquire.Place, resume.Acquire.WaitLimit, resume.Acquire.Client = lockfsm.Exclusive, 0, 0, 0
 	return resume
 }
 
 func newFiller() *fieldtest.Filler {
 	notices := fieldtest.Fill(fieldtest.NewFiller(), lockfsm.Notices{})
 	return fieldtest.NewFiller(lockfsm.OK, raft.Leader, server.HoldHeld, server.CancelTicket, server.Overloaded, lockfsm.New().Snapshot(),
-		lockfsm.CauseLeaseOver, lockfsm.Seats(300), &notices, &notices[0])
+		lockfsm.CausePassedOver, lockfsm.Seats(300), &notices, &notices[0])
 }
 
 // renewal has one session, because a client renews one at a time.
@@ -90,7 +90,7 @@ func renewal(f *fieldtest.Filler) Exchange {
 // acquireAtLeast has no maximum time or shape, so it takes the older message.
 func acquireAtLeast(f *fieldtest.Filler) Exchange {
 	acquire := fieldtest.Fill(f, lockfsm.Acquire{})
-	acquire.AtMost, acquire.Shape, acquire.Place, acquire.WaitLimit = 0, lockfsm.Exclusive, 0, 0
+	acquire.AtMost, acquire.Shape, acquire.Place, acquire.WaitLimit, acquire.Client = 0, lockfsm.Exclusive, 0, 0, 0
 	return Exchange{acquire, fieldtest.Fill(f, lockfsm.Result{})}
 }
 

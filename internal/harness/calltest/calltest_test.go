@@ -11,6 +11,7 @@ import (
 // notInCalls are the commands and the exported structs of package server that are no part of a request or an answer.
 var notInCalls = fieldtest.Exemptions{
 	"lockfsm.Expire":       "only the leader proposes it",
+	"lockfsm.Presence":     "only the leader proposes it",
 	"lockfsm.Withdraw":     "only the leader proposes it",
 	"lockfsm.Clock":        "only the leader proposes it",
 	"lockfsm.Attributed":   "only the leader proposes it",

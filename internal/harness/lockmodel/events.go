@@ -55,9 +55,10 @@ func (m *Model) noteEnd(h *Holder, cause lockfsm.Cause, kept bool) {
 	m.note(event, cause)
 }
 
-// leavingCauses are the causes of the answers with which waits end without a grant.
-var leavingCauses = map[lockfsm.Status]lockfsm.Cause{
-	lockfsm.TimedOut: lockfsm.CauseTimedOut, lockfsm.Canceled: lockfsm.CauseCanceled, lockfsm.UnknownSession: lockfsm.CauseSessionEnded,
+// leavingAnswers are the answers for the causes with which waits end without a grant.
+var leavingAnswers = map[lockfsm.Cause]lockfsm.Status{
+	lockfsm.CauseTimedOut: lockfsm.TimedOut, lockfsm.CauseSessionEnded: lockfsm.UnknownSession,
+	lockfsm.CauseCanceled: lockfsm.Canceled, lockfsm.CausePassedOver: lockfsm.Canceled,
 }
 
 // Present returns what Machine.Present must yield.

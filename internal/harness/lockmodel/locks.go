@@ -25,7 +25,7 @@ func (m *Model) acquire(c lockfsm.Acquire) answer {
 	case c.Wait == lockfsm.NoWait:
 		result.Status, result.Place = lockfsm.Busy, 0
 	default:
-		result.Status = lockfsm.Waiting
+		result.Status, w.Away = lockfsm.Waiting, m.Away(w.identity, w.Client)
 		m.Queue = append(m.Queue, w)
 		m.note(m.waitEvent(lockfsm.EventQueued, w), 0)
 	}
@@ -139,7 +139,7 @@ func (m *Model) undoAcquire(name string, place lockfsm.Place, withdrawn bool) {
 	for _, w := range m.Queue {
 		if w.Place == place && w.Name == name {
 			m.counts.Cancels++
-			m.endWait(w, lockfsm.Canceled)
+			m.endWait(w, lockfsm.CauseCanceled)
 			return
 		}
 	}
@@ -150,14 +150,14 @@ func (m *Model) undoAcquire(name string, place lockfsm.Place, withdrawn bool) {
 	}
 }
 
-func (m *Model) endWait(w *Waiter, why lockfsm.Status) {
+func (m *Model) endWait(w *Waiter, why lockfsm.Cause) {
 	m.Queue = slices.DeleteFunc(m.Queue, func(other *Waiter) bool { return other == w })
 	m.work++
-	if why == lockfsm.TimedOut {
+	if why == lockfsm.CauseTimedOut {
 		m.counts.TimedOut++
 	}
-	m.note(m.waitEvent(lockfsm.EventLeft, w), leavingCauses[why])
-	m.settle(w, lockfsm.Result{Status: why})
+	m.note(m.waitEvent(lockfsm.EventLeft, w), why)
+	m.settle(w, lockfsm.Result{Status: leavingAnswers[why]})
 }
 
 // settle gives a waiter its final answer.

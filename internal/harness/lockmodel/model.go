@@ -96,9 +96,20 @@ func (h *Holder) MinimumEnd() time.Duration { return h.since + h.Minimum }
 type Waiter struct {
 	lockfsm.Acquire
 	Place lockfsm.Place
+	Away  bool // its client is marked
 
 	owner, identity string
 	since           time.Duration // cluster time
+}
+
+// BelongsTo reports whether a waiter names a client, and is of its identity.
+func (w *Waiter) BelongsTo(identity string, client lockfsm.ClientID) bool {
+	return client != 0 && w.Client == client && w.identity == identity
+}
+
+// Away reports whether a client has waiters that are marked.
+func (m *Model) Away(identity string, client lockfsm.ClientID) bool {
+	return slices.ContainsFunc(m.Queue, func(w *Waiter) bool { return w.Away && w.BelongsTo(identity, client) })
 }
 
 // until returns the cluster time at which the wait times out, or lockfsm.Forever.
@@ -213,6 +224,12 @@ func (m *Model) execute(command lockfsm.Command) answer {
 	case lockfsm.Withdraw:
 		m.undoAcquire(c.Name, c.Place, true)
 		return answerWith(lockfsm.OK, 0, c.Name)
+	case lockfsm.Presence:
+		for _, w := range m.Queue {
+			if w.BelongsTo(c.Identity, c.Client) {
+				w.Away = c.Away
+			}
+		}
 	case lockfsm.Revoke:
 		return answerWith(m.revoke(c), 0, c.Name)
 	case lockfsm.Stamp:

@@ -33,6 +33,7 @@ const (
 	RenewalTooLate                // a session that has ended is renewed
 	ExpiryOvertaken               // an Expire names a deadline that no longer holds
 	AnswerRemembered              // a repeated command gets its first answer
+	WaiterPassedOver              // its turn has come while its client was away
 	GrantTakenBack                // a Cancel or a Withdraw ends a grant
 	CancelFirst                   // a Cancel comes before its Acquire
 	StaleReleaseRefused           // a Release has an old token

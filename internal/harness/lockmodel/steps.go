@@ -36,7 +36,7 @@ func (m *Model) endOverdueWaits() {
 			return
 		}
 		m.observer.Reached(WaiterTimedOut)
-		m.endWait(due, lockfsm.TimedOut)
+		m.endWait(due, lockfsm.CauseTimedOut)
 	}
 }
 
@@ -75,7 +75,7 @@ func (m *Model) clearSessions(sessions []lockfsm.SessionID, cause lockfsm.Cause)
 		for _, w := range slices.Clone(m.Queue) {
 			if w.Session == id && m.work < limit {
 				m.observer.Reached(WaiterEnded)
-				m.endWait(w, lockfsm.UnknownSession)
+				m.endWait(w, lockfsm.CauseSessionEnded)
 			}
 		}
 	}
@@ -126,13 +126,16 @@ func (m *Model) takeFromEnded(h *Holder) {
 	}
 }
 
-// serve takes a waiter from its queue. It returns its grant, or nil if its session has ended or its time is up.
+// serve takes a waiter from its queue. It returns its grant, or nil if it is dead, overdue or away.
 func (m *Model) serve(w *Waiter) (h *Holder) {
 	switch {
 	case m.Sessions[w.Session] == nil:
-		m.endWait(w, lockfsm.UnknownSession)
+		m.endWait(w, lockfsm.CauseSessionEnded)
 	case w.overdue(m.Time):
-		m.endWait(w, lockfsm.TimedOut)
+		m.endWait(w, lockfsm.CauseTimedOut)
+	case w.Away:
+		m.observer.Reached(WaiterPassedOver)
+		m.endWait(w, lockfsm.CausePassedOver)
 	default:
 		m.Queue = slices.DeleteFunc(m.Queue, func(other *Waiter) bool { return other == w })
 		h = m.grant(w)

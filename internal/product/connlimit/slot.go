@@ -102,6 +102,16 @@ func (s *Slot) Close() {
 	closeConnection()
 }
 
+// Released reports whether the connection is closed.
+func (s *Slot) Released() bool {
+	if s == nil {
+		return false
+	}
+	s.pool.mutex.Lock()
+	defer s.pool.mutex.Unlock()
+	return s.released
+}
+
 // Release frees the slot. It is idempotent.
 func (s *Slot) Release() {
 	if s == nil {

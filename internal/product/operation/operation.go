@@ -100,3 +100,7 @@ type Unobserved struct{}
 // HandOver is an input of the server. With it a shell that can't serve every client asks a leader to hand over to one
 // of the members that can. It may be repeated in every turn.
 type HandOver struct{ To []raft.ID }
+
+// RelayLost takes the place of a server.Hangup if the member that has relayed the call is gone. Its client may still be
+// there, and is not marked as away.
+type RelayLost struct{ Call uint64 }

@@ -45,6 +45,7 @@ type Judge struct {
 	highestTold     lockfsm.Token // the highest token that any client was told
 	tickets         tickets
 	unnumbered      unnumbered
+	presence        presence
 	dismissing      map[lockfsm.SessionID]bool // an operator has asked to close them
 	longestElection time.Duration              // of the times that members have given an election
 	settledAt       time.Duration              // before then no leader need hand over for speed
@@ -58,7 +59,7 @@ func New(config Config) *Judge {
 	j := &Judge{
 		config: config, env: config.Environment,
 		dismissing: map[lockfsm.SessionID]bool{},
-		tickets:    newTickets(), unnumbered: newUnnumbered(), damageDraws: draw.New(config.Seed, "damage"),
+		tickets:    newTickets(), unnumbered: newUnnumbered(), presence: newPresence(), damageDraws: draw.New(config.Seed, "damage"),
 	}
 	j.BeginLog(1, 0, lockfsm.New())
 	return j

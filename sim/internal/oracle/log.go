@@ -176,6 +176,8 @@ func (j *Judge) applyCommand(e *raft.Entry) lockfsm.Applied {
 	switch c := command.(type) {
 	case lockfsm.Withdraw:
 		j.checkWithdrawal(c, e.Term)
+	case lockfsm.Presence:
+		j.checkMark(c, e.Term)
 	case lockfsm.Expire, lockfsm.Clock:
 		j.tendedAt = e.Time
 	}
@@ -188,6 +190,7 @@ func (j *Judge) checkApplied(expected lockfsm.Applied, command lockfsm.Command) 
 	for _, id := range expected.Ended {
 		j.noteEnded(id, command)
 	}
+	j.notePassedOver(expected.Events)
 	next, due := j.replica.NextEnd()
 	j.checkOccupancy(j.applied.Events, due && next <= j.replica.Time())
 	j.checkRevocations(j.applied.Events)

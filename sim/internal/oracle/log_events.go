@@ -113,6 +113,7 @@ func (j *Judge) tooEarly(began proposalTime, span time.Duration) bool {
 var modelProbes = [lockmodel.Situations]probe.Probe{
 	lockmodel.WaiterTimedOut:      probe.WaiterTimedOut,
 	lockmodel.WaiterEnded:         probe.WaiterEnded,
+	lockmodel.WaiterPassedOver:    probe.WaiterPassedOver,
 	lockmodel.HolderExpired:       probe.HolderExpired,
 	lockmodel.RenewalTooLate:      probe.RenewalTooLate,
 	lockmodel.ExpiryOvertaken:     probe.ExpiryOvertaken,

@@ -241,6 +241,7 @@ func (j *Judge) HangsUp(member Member, id server.CallID) {
 		return
 	}
 	delete(m.calls, id)
+	j.noteHangup(m, c)
 	m.hungUp, m.hungUpItems = append(m.hungUp, id), m.hungUpItems+c.weight()
 	if is[server.Resume](c.Request) || c.traits.Path == operation.Read {
 		m.abandoned++
@@ -352,6 +353,7 @@ func (j *Judge) checkReportsAndDuties(m *process) {
 func (j *Judge) checkIdleLeader(m *process) {
 	j.checkNothingOverdue(m)
 	j.checkOrphans(m)
+	j.checkReturns(m)
 	if m.drains%8 == 0 {
 		j.checkLeaderDuties(m)
 	}

@@ -27,7 +27,7 @@ var (
 	Assertion    = define(always, "assertion", "the invariants that the product itself asserts hold")
 	Tokens       = define(guarantee, "token-order", "tokens rise over all grants, in the log and as clients see them")
 	Exclusion    = define(guarantee, "mutual-exclusion", "no lock is granted before its last grant has ended")
-	FirstCome    = define(guarantee, "first-come", "the longest waiter is served first")
+	FirstCome    = define(guarantee, "first-come", "the longest waiter is served first, unless its client has hung up and is not back")
 	DeadSession  = define(guarantee, "dead-session", "nothing is granted to a session that has ended")
 	ExactlyOnce  = define(guarantee, "exactly-once", "every command does and answers what the lock model says, repeated or not")
 	EarlyExpiry  = define(guarantee, "early-expiry", "no session expires before its TTL has passed in true time, within the drift")

@@ -123,7 +123,7 @@ func (j *Judge) contradiction(t *Ticket, answer server.ItemAnswer) string {
 		return fmt.Sprintf("its ticket, although Hold needs version %d, and version %d is in force", lockfsm.HoldVersion, j.model.Version)
 	case state == server.HoldHeld:
 		return j.contradictedGrant(t, answer)
-	case state == server.HoldLost && lives && !released && answer.Revocation == nil:
+	case state == server.HoldLost && lives && !released && answer.Revocation == nil && !j.presence.sessions[answer.Ticket]:
 		return "that it has lost, although its ticket lives"
 	case state == server.HoldBusy && (len(grants) >= len(t.Claims) || !t.Request.NoWait && (t.WaitLimit == 0 || j.isQueued(answer.Ticket))):
 		return "that the lock is busy, although it waits or was granted it"

@@ -109,6 +109,8 @@ func (j *Judge) mayEndSo(t *Turn, outcome session.Event) bool {
 		switch o.Result.Status {
 		case lockfsm.Busy, lockfsm.TimedOut, lockfsm.Unsupported:
 			return t.Token == 0
+		case lockfsm.Canceled:
+			return j.presence.places[o.Result.Place]
 		case lockfsm.StaleToken:
 			return takenAway || revoked || t.Unused
 		}

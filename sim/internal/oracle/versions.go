@@ -69,6 +69,10 @@ func versionFor(c *call) lockfsm.Version {
 		for _, item := range r.Items {
 			needs = max(needs, versionForItem(item))
 		}
+	case lockfsm.Acquire:
+		for r.Client, needs = 0, max(needs, lockfsm.Oldest); !needs.Supports(r); { // it waits as before without its client
+			needs++
+		}
 	case lockfsm.Command:
 		for needs = max(needs, lockfsm.Oldest); !needs.Supports(r); {
 			needs++

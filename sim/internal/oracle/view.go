@@ -75,6 +75,7 @@ type Member interface {
 // Call is a call at a member, and what its caller knows about it.
 type Call struct {
 	Request  server.Request
+	From     string // the identity that the member has found
 	Identity string // empty, unless it is that of the erratic client or the intruder
 	// MustRefuse is the status or the reason with which it must be refused; nil: the caller takes it to be valid.
 	MustRefuse server.Answer

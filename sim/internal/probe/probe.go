@@ -121,4 +121,5 @@ var (
 	SetGivenBack           = define("a part of a set is given back, because the rest is busy")
 	SetLost                = define("a set is lost with one of its locks")
 	ReadWhileResting       = define("a read comes to a resting follower that lacks a committed entry")
+	WaiterPassedOver       = define("a waiter that has hung up is passed over")
 )

@@ -1,0 +1,70 @@
+package lockfsm
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+)
+
+// A waiter whose process has died would be granted its lock, which then stands idle for the session's TTL. So the
+// leader marks a client that has hung up as away, and its waiters leave their queues when their turn comes. A mark
+// touches no session and no grant, so a wrong one costs places and never mutual exclusion.
+
+// ClientID is a random number by which a process tells its waiters from those of other processes with its identity.
+type ClientID uint64
+
+type clientKey struct {
+	id       ClientID
+	identity string
+}
+
+func (k clientKey) compare(other clientKey) int {
+	return cmp.Or(cmp.Compare(k.id, other.id), strings.Compare(k.identity, other.identity))
+}
+
+// Away reports whether a client has waiters, and is marked as away.
+func (m *Machine) Away(identity string, id ClientID) bool {
+	_, away := m.away.get(clientKey{id, identity})
+	return away
+}
+
+func (m *Machine) clientOf(w *waiter) clientKey {
+	return clientKey{w.client, m.identityOf(w.session)}
+}
+
+func (m *Machine) setPresence(c Presence) Result {
+	if client := (clientKey{c.Client, c.Identity}); c.Away && m.waitersOf[client] > 0 {
+		m.away.set(client, struct{}{})
+	} else {
+		m.away.delete(client)
+	}
+	return Result{Status: OK}
+}
+
+// countWaiter changes the number of a client's waiters. A mark ends with the last of them.
+func (m *Machine) countWaiter(client clientKey, change int) {
+	if m.waitersOf[client] += change; m.waitersOf[client] == 0 {
+		delete(m.waitersOf, client)
+		m.away.delete(client)
+	}
+}
+
+func (m *Machine) checkPresence() error {
+	counts := map[clientKey]int{}
+	for _, w := range m.queue.all() {
+		if w.client != 0 {
+			counts[m.clientOf(&w)]++
+		}
+	}
+	agree := len(counts) == len(m.waitersOf)
+	for _, w := range m.queue.all() {
+		agree = agree && counts[m.clientOf(&w)] == m.waitersOf[m.clientOf(&w)]
+	}
+	for client := range m.away.all() {
+		agree = agree && counts[client] > 0
+	}
+	if !agree {
+		return errors.New("the waiters of a client are miscounted, or one without waiters is marked as away")
+	}
+	return nil
+}

@@ -1,0 +1,97 @@
+package server
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"lockd/internal/product/operation"
+	"lockd/lockfsm"
+)
+
+const someClient lockfsm.ClientID = 7
+
+// queueTickets queues two tickets of one client for lock a. Only the first is in the waiting call that it returns.
+func (c *cluster) queueTickets() (poll HoldBatch, call CallID) {
+	first, second := BatchItem{Hold: Hold{Name: "a"}, Client: someClient}, BatchItem{Hold: Hold{Name: "a"}, Client: someClient}
+	c.pursue(&first)
+	c.pursue(&second)
+	poll = HoldBatch{Items: []BatchItem{first}, Wait: true}
+	call = c.send(c.leader(), poll)
+	c.pass(electionTimeout / 2)
+	return poll, call
+}
+
+func (c *cluster) hangUp(in Input) {
+	c.leader().server.Step(c.now, in)
+	c.pass(electionTimeout / 2)
+}
+
+func (c *cluster) isAway() bool { return c.leader().server.Machine().Away("", someClient) }
+
+func TestAllTicketsOfAClientThatHasHungUpArePassedOver(t *testing.T) {
+	c := newCluster(t, 3)
+	holder := c.holder("a")
+	poll, call := c.queueTickets()
+	next := BatchItem{Hold: Hold{Name: "a"}}
+	c.pursue(&next)
+	c.hangUp(Hangup{ID: call})
+	c.depose()
+
+	c.ask(c.leader(), Unhold{holder.Ticket})
+	require.Equal(t, next.Ticket, c.holderOf("a"))
+	require.Equal(t, HoldLost, c.once(&poll.Items[0]).State)
+	c.requireNothingInFlight()
+}
+
+func TestAClientThatComesBackIsNoLongerAway(t *testing.T) {
+	c := newCluster(t, 3)
+	c.holder("a")
+	poll, call := c.queueTickets()
+	c.hangUp(Hangup{ID: call})
+	require.True(t, c.isAway())
+	c.send(c.leader(), poll)
+	c.pass(electionTimeout / 2)
+	require.False(t, c.isAway())
+}
+
+func TestOnlyTheHangupOfAClientsLastCallMarksIt(t *testing.T) {
+	c := newCluster(t, 3)
+	c.holder("a")
+	acquire := lockfsm.Acquire{
+		Request: lockfsm.Request{Session: c.open(lockfsm.MaxTTL), Sequence: 1}, Name: "a", Wait: lockfsm.Forever, Client: someClient,
+	}
+	earlier := c.send(c.leader(), acquire)
+	c.settle()
+	c.leader().server.Step(c.now, Call{ID: 1 << 40, Request: acquire}) // it is not in the log yet
+	c.hangUp(Hangup{ID: earlier})
+	require.False(t, c.isAway())
+	c.hangUp(Hangup{ID: 1 << 40})
+	require.True(t, c.isAway())
+}
+
+func TestNobodyIsMarkedWhoHasNotHungUp(t *testing.T) {
+	for name, end := range map[string]func(*cluster, CallID){
+		"the relay is lost":    func(c *cluster, call CallID) { c.hangUp(operation.RelayLost{Call: uint64(call)}) },
+		"the leader changes":   func(c *cluster, _ CallID) { c.depose() },
+		"the poll has expired": func(c *cluster, call CallID) { c.until(func() bool { return c.answers[call] != nil }) },
+	} {
+		c := newCluster(t, 3)
+		c.holder("a")
+		_, call := c.queueTickets()
+		end(c, call)
+		c.pass(electionTimeout / 2)
+		require.Equal(t, 2, c.leader().server.Machine().Lock("a").Waiters, name)
+		require.False(t, c.isAway(), name)
+	}
+}
+
+func TestWaitersKeepTheirPlacesUntilTheVersionIsInForce(t *testing.T) {
+	c := newCluster(t, 3, func(config *Config) { config.Version = lockfsm.PresenceVersion - 1 })
+	c.pass(2 * electionTimeout)
+	holder := c.holder("a")
+	poll, call := c.queueTickets()
+	c.hangUp(Hangup{ID: call})
+	c.ask(c.leader(), Unhold{holder.Ticket})
+	require.Equal(t, poll.Items[0].Ticket, c.holderOf("a"))
+}

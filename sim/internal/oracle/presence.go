@@ -1,0 +1,87 @@
+package oracle
+
+import (
+	"slices"
+
+	"lockd/lockfsm"
+	"lockd/raft"
+	"lockd/server"
+)
+
+// A client is away if the log says so. The model checks that only its waiters are passed over, and that a mark touches
+// nothing else. These checks are about when the log may say so.
+
+// presence is what the judge knows of hang-ups, and of their consequences.
+type presence struct {
+	hangups  map[hangup]bool
+	places   map[lockfsm.Place]bool     // of the waiters that were passed over
+	sessions map[lockfsm.SessionID]bool // of those waiters
+}
+
+// hangup says that a member in some term has seen a call of a client hung up.
+type hangup struct {
+	identity string
+	client   lockfsm.ClientID
+	term     raft.Term
+}
+
+func newPresence() presence {
+	return presence{map[hangup]bool{}, map[lockfsm.Place]bool{}, map[lockfsm.SessionID]bool{}}
+}
+
+// waitingClients returns the clients that a call names for its waits.
+func (c *call) waitingClients() (clients []lockfsm.ClientID) {
+	switch r := c.Request.(type) {
+	case lockfsm.Acquire:
+		clients = append(clients, r.Client)
+	case server.HoldBatch:
+		for _, item := range r.Items {
+			if item.Action == server.HoldTicket && item.Ticket != 0 && item.Token == 0 && !item.NoWait {
+				clients = append(clients, item.Client)
+			}
+		}
+	}
+	return slices.DeleteFunc(clients, func(id lockfsm.ClientID) bool { return id == 0 })
+}
+
+func (j *Judge) noteHangup(m *process, c *call) {
+	for _, id := range c.waitingClients() {
+		j.presence.hangups[hangup{c.From, id, m.term}] = true
+	}
+}
+
+func (j *Judge) notePassedOver(events []lockfsm.Event) {
+	for i := range events {
+		if e := &events[i]; e.Cause == lockfsm.CausePassedOver {
+			j.presence.places[e.Place], j.presence.sessions[e.Session] = true, true
+		}
+	}
+}
+
+// checkMark checks that a leader marks only a client that has hung up on it.
+func (j *Judge) checkMark(mark lockfsm.Presence, term raft.Term) {
+	if j.settings.ExpensiveChecks && mark.Away && !j.presence.hangups[hangup{mark.Identity, mark.Client, term}] {
+		j.fail(FirstCome, "client ID %d is marked as away in term %d, in which it has not hung up", mark.Client, term)
+	}
+}
+
+// checkReturns checks an idle leader: no client is marked whose call has been waiting there for a while.
+func (j *Judge) checkReturns(m *process) {
+	if len(j.presence.hangups) == 0 {
+		return
+	}
+	var first *call // so that each run of a seed reports the same
+	for _, c := range m.calls {
+		due := max(c.at.own, m.retriesAt) + promptly
+		if is[server.HoldBatch](c.Request) {
+			due += j.settings.Server.RenewalDelay
+		}
+		away := func(id lockfsm.ClientID) bool { return j.model.Away(c.From, id) }
+		if m.Now() > due && (first == nil || c.id < first.id) && slices.ContainsFunc(c.waitingClients(), away) {
+			first = c
+		}
+	}
+	if first != nil {
+		j.fail(FirstCome, "call %d has waited at server %d for %v, and its client is still marked as away", first.id, m.id, m.Now()-first.at.own)
+	}
+}
