@@ -38,17 +38,21 @@ func (c *client) id() lockfsm.ClientID {
 	return lockfsm.ClientID(c.place+1)<<32 | lockfsm.ClientID(c.boot)
 }
 
-// desertAfter lets the next waiter after a new holder hang up, if that is planned, at about the time of the hand-over.
+// desertAfter lets the next few waiters after a new holder hang up, if that is planned, until about the next hand-over.
 func (w *world) desertAfter(holder *lockmodel.Holder) {
-	queue := w.judge.Model().Queue
-	next := slices.IndexFunc(queue, func(waiter *lockmodel.Waiter) bool { return waiter.Name == holder.Name })
-	if next < 0 || queue[next].Client == 0 {
-		return
-	}
-	for _, c := range w.clients {
-		if d := c.desertion; d != nil && queue[next].BelongsTo(w.identityOfClient(c.place), c.id()) {
-			c.desertion = nil
-			w.after(d.Between(0, w.knobs.handoverTime(len(w.members))), func() { c.desert(*d) })
+	left := 3
+	for _, waiter := range w.judge.Model().Queue {
+		if waiter.Name != holder.Name || waiter.Client == 0 {
+			continue
+		}
+		for _, c := range w.clients {
+			if d := c.desertion; d != nil && waiter.BelongsTo(w.identityOfClient(c.place), c.id()) {
+				c.desertion = nil
+				w.after(d.Between(0, w.knobs.handoverTime(len(w.members))), func() { c.desert(*d) })
+			}
+		}
+		if left--; left == 0 {
+			return
 		}
 	}
 }

@@ -61,7 +61,7 @@ func (j *Judge) notePassedOver(events []lockfsm.Event) {
 // checkMark checks that a leader marks only a client that has hung up on it.
 func (j *Judge) checkMark(mark lockfsm.Presence, term raft.Term) {
 	if j.settings.ExpensiveChecks && mark.Away && !j.presence.hangups[hangup{mark.Identity, mark.Client, term}] {
-		j.fail(FirstCome, "client ID %d is marked as away in term %d, in which it has not hung up", mark.Client, term)
+		j.fail(Reason, "client ID %d is marked as away in term %d, in which it has not hung up", mark.Client, term)
 	}
 }
 
@@ -82,6 +82,6 @@ func (j *Judge) checkReturns(m *process) {
 		}
 	}
 	if first != nil {
-		j.fail(FirstCome, "call %d has waited at server %d for %v, and its client is still marked as away", first.id, m.id, m.Now()-first.at.own)
+		j.fail(TimeBound, "call %d has waited at server %d for %v, and its client is still marked as away", first.id, m.id, m.Now()-first.at.own)
 	}
 }
