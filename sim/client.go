@@ -54,8 +54,8 @@ type client struct {
 	backlog        []environment.Event
 	timerAt        time.Duration
 
-	namesItself bool        // see id
-	desertion   *draw.Draws // of the one that is planned, or nil
+	namesItself bool       // see id
+	desertion   *desertion // nil: none is planned
 
 	leaseUntil time.Duration // the end of the lease that was last recorded
 

@@ -4,10 +4,11 @@ import (
 	"slices"
 	"time"
 
-	"lockd/internal/harness/lockmodel"
 	"lockd/lockfsm"
+	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/draw"
+	"lockd/sim/internal/oracle"
 )
 
 // drawDesertions lets waiters hang up around their turn in half of the runs of some profiles.
@@ -18,11 +19,17 @@ func (k *knobs) drawDesertions(c Config) {
 	}
 }
 
+// desertion is a client's plan to hang up: just before a hand-over, or at any time during the hold before that.
+type desertion struct {
+	draw.Draws
+	atRelease bool
+}
+
 // planDesertion makes a client hang up when its turn is near the next time. From now on it names itself in its
 // requests, so a run without this fault has only waiters that keep their places.
 func (n *nemesis) planDesertion(a *attack) bool {
 	a.recordClient()
-	a.client.namesItself, a.client.desertion = true, &a.draws
+	a.client.namesItself, a.client.desertion = true, &desertion{a.draws, a.draws.Chance(draw.Million / 2)}
 	return true
 }
 
@@ -38,17 +45,30 @@ func (c *client) id() lockfsm.ClientID {
 	return lockfsm.ClientID(c.place+1)<<32 | lockfsm.ClientID(c.boot)
 }
 
-// desertAfter lets the next few waiters after a new holder hang up, if that is planned, until about the next hand-over.
-func (w *world) desertAfter(holder *lockmodel.Holder) {
-	left := 3
+// desertAtRelease lets waiters hang up while the release before their turn is on its way through the log.
+func (w *world) desertAtRelease(proposed *raft.Entry) {
+	if !w.knobs.Enabled[schedule.Desertion] {
+		return
+	}
+	if release, is := oracle.CommandIn(proposed).(lockfsm.Release); is {
+		w.desertQueue(release.Name, true)
+	}
+}
+
+// desertQueue carries out the plans of the first few waiters for a lock, which was just granted or is being released.
+func (w *world) desertQueue(name string, atRelease bool) {
+	left, within := 3, w.knobs.handoverTime(len(w.members))
+	if atRelease {
+		left, within = 1, w.knobs.MinDelay
+	}
 	for _, waiter := range w.judge.Model().Queue {
-		if waiter.Name != holder.Name || waiter.Client == 0 {
+		if waiter.Name != name || waiter.Client == 0 {
 			continue
 		}
 		for _, c := range w.clients {
-			if d := c.desertion; d != nil && waiter.BelongsTo(w.identityOfClient(c.place), c.id()) {
+			if d := c.desertion; d != nil && d.atRelease == atRelease && waiter.BelongsTo(w.identityOfClient(c.place), c.id()) {
 				c.desertion = nil
-				w.after(d.Between(0, w.knobs.handoverTime(len(w.members))), func() { c.desert(*d) })
+				w.after(d.Between(0, within), func() { c.desert(d.Draws) })
 			}
 		}
 		if left--; left == 0 {
@@ -66,7 +86,7 @@ func (c *client) desert(d draw.Draws) {
 	w.CountObserved(schedule.Desertion)
 	away := d.Exponential(draw.Pick(d, millisecond, w.knobs.handoverTime(len(w.members)), 300*millisecond))
 	for member := range w.members {
-		w.Network.BreakLink(c.place, member, away, d.Exponential(w.knobs.ClientDelay))
+		w.Network.BreakLink(c.place, member, away, d.Exponential(draw.Pick(d, w.knobs.MinDelay, w.knobs.ClientDelay)))
 	}
 	if d.Chance(draw.Million / 8) {
 		w.TellFault("client %d is killed while it waits", c.place+1)

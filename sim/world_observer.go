@@ -65,6 +65,7 @@ func (w observer) Proposed(at consensus.Member, e *raft.Entry) {
 		return
 	}
 	w.intruder.noteProposed(e)
+	w.desertAtRelease(e)
 	if m := w.member(at); w.orchestrator != nil && e.Kind == raft.KindMembers {
 		w.judge.CheckReplacement(m, e, m.applications[:])
 		w.nemesis.onMembershipProposed(m)
@@ -89,7 +90,7 @@ func (w observer) Granted(h *lockmodel.Holder) {
 	}
 	w.strayAtGrant(h.Session, oracle.ClaimOf(h))
 	w.revoker.noteGrant(h)
-	w.desertAfter(h)
+	w.desertQueue(h.Name, false)
 }
 
 func (w observer) GrantEnds(h *lockmodel.Holder) {
