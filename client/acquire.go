@@ -36,11 +36,16 @@ var errPassedOver = errors.New("the request was passed over")
 func (q *acquisition) run(ctx context.Context) error {
 	q.client.checkUnit("AtLeast", q.mutex.atLeast)
 	q.client.checkUnit("AtMost", q.mutex.atMost)
+	if !q.mutex.inSet { // a set has one limit for all its locks
+		var cancel func()
+		ctx, cancel = q.client.limitWait(ctx, q.mutex.maxWait, q.wait, 1)
+		defer cancel()
+	}
 	for {
 		if err := q.awaitTurn(ctx); err != nil {
 			return err
 		}
-		asked, began := q.mutex.serverWait(ctx, q.wait), q.client.settings.clock()
+		asked, began := withinMaxWait(ctx, q.mutex.serverWait(ctx, q.wait)), q.client.settings.clock()
 		failure := q.mutex.ask(ctx, q.wait, asked, q.clientID())
 		if failure == nil {
 			return nil
@@ -75,14 +80,17 @@ func (q *acquisition) clientID() lockfsm.ClientID {
 func (q *acquisition) awaitTurn(ctx context.Context) error {
 	for caller := q.mutex.caller; ; {
 		var sessionEnded <-chan struct{}
+		var waitOver <-chan time.Time
 		if caller.reached(localqueue.Admitted) {
 			if err := q.enterSession(ctx); err != nil || caller.reached(localqueue.Next) {
 				return err
 			}
 			sessionEnded = q.mutex.session.done
 			q.leaveSession()
+		} else if left, limited := waitLeft(ctx); limited { // the servers can't end a wait that they don't know of
+			waitOver = time.After(left)
 		}
-		if err := caller.sleep(ctx, q.client.closing, sessionEnded); err != nil {
+		if err := caller.sleep(ctx, q.client.closing, sessionEnded, waitOver); err != nil {
 			if limit := q.client.whyNoSession(); limit != nil && sessionEnded != nil && ctx.Err() != nil {
 				return outOfTimeAt(ctx, limit.about("lock", q.mutex.name)) // an earlier caller has another TTL
 			}
@@ -226,7 +234,7 @@ func (m *Mutex) waitError(ctx context.Context, a *attempt, wait time.Duration, e
 	if refusal := a.refusal(); refusal != nil {
 		return newOutOfTimeError(ctx, title(operation, m.name), refusal)
 	}
-	if wait == lockfsm.NoWait || m.session.State() == StateJeopardy {
+	if wait == lockfsm.NoWait || m.session.State() == StateJeopardy || context.Cause(ctx) == errWaitUnanswered {
 		return m.session.client.outOfTimeError(ctx, title(operation, m.name))
 	}
 	return about(operation, m.name, err)

@@ -54,7 +54,8 @@
 // still running in the background.
 //
 // If ctx has a deadline, the servers end the wait a few round trips before it (wait_limit.go). Otherwise an overloaded
-// lock would mostly be granted to callers that give up while the grant travels.
+// lock would mostly be granted to callers that give up while the grant travels. [MaxWait] limits only the wait,
+// so that the callers of an overloaded lock have time left for their work.
 //
 // Like a sync.Mutex, a Mutex is not reentrant. With an exclusive lock, goroutines exclude each other whether they share
 // one Mutex or use different ones with the same name.
@@ -93,9 +94,9 @@
 // therefore enough, even if it is a load balancer. In that case the client replaces a connection whose server knows no
 // leader or does not answer (connections.go).
 //
-// A stream on which requests wait probes its server after 3.5 seconds of silence (probe.go). If the probe fails, all
-// calls at that server move to the next one. So on a local network a waiter leaves a silent leader within five seconds,
-// whatever its TTL.
+// A stream with unanswered requests probes its server after 0.4 to 3.5 seconds of silence, the later the longer they
+// have waited (probe.go). If the probe fails, the sessions ask the next server, which names a new leader or, if it
+// still follows the silent one, relays to it. A leader that is only slow answers the probe, and keeps its clients.
 //
 // Go's timers do not advance while the machine is suspended. So no timer in this package runs for longer than a second,
 // and the context of an expired lease is canceled within a second after the machine resumes. Held does not depend on

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -40,12 +41,13 @@ const (
 
 // leaders finds leaders that are not among the endpoints.
 type leaders struct {
-	mutex   sync.Mutex
-	seen    server.Inspected   // the latest description of the cluster by an endpoint
-	known   chan struct{}      // closed when an endpoint has named members; a server that has just started knows none
-	links   [maxFollowed]*link // nil: not used yet
-	hints   uint64             // number of hints so far, to find the link whose last hint is the oldest
-	relayed bool               // the latest leader was reached through another member
+	relayed atomic.Bool // the latest leader was reached through another member
+
+	mutex sync.Mutex
+	seen  server.Inspected   // the latest description of the cluster by an endpoint
+	known chan struct{}      // closed when an endpoint has named members; a server that has just started knows none
+	links [maxFollowed]*link // nil: not used yet
+	hints uint64             // number of hints so far, to find the link whose last hint is the oldest
 }
 
 // link returns the link for an endpoint's number in package session. The endpoints come first, then the relaying links
@@ -118,15 +120,12 @@ func (c *Client) follow(address string) *link {
 
 // worthTrying reports whether the leader may be reached over this link: it was before, or it is time to try again.
 func (l *link) worthTrying(leader uint64) bool {
-	l.client.leaders.mutex.Lock()
-	relayed := l.client.leaders.relayed
-	l.client.leaders.mutex.Unlock()
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if l.kind == toLeader {
 		l.expectLeader(leader)
 	}
-	return l.works || !relayed && !time.Now().Before(l.retry)
+	return l.works || !l.client.leaders.relayed.Load() && !time.Now().Before(l.retry)
 }
 
 // relayTo makes the link relay to a leader that could not be reached directly. It returns false if the server was asked
@@ -238,9 +237,7 @@ func (l *link) streamOpened() {
 	l.works, l.failures, l.retry = true, 0, time.Time{}
 	l.mutex.Unlock()
 	if l.kind != toEndpoint {
-		l.client.leaders.mutex.Lock()
-		l.client.leaders.relayed = l.kind == throughRelay
-		l.client.leaders.mutex.Unlock()
+		l.client.leaders.relayed.Store(l.kind == throughRelay)
 	}
 	for _, other := range l.client.links {
 		other.mutex.Lock()
@@ -250,6 +247,7 @@ func (l *link) streamOpened() {
 		}
 		other.mutex.Unlock()
 		if replaced {
+			l.client.leaders.relayed.Store(false)
 			other.leaveRelay()
 		}
 	}
@@ -279,9 +277,14 @@ func (l *link) streamFailed(worked bool) {
 	defer l.mutex.Unlock()
 	l.works = false
 	if !worked {
-		l.retry = time.Now().Add(min(firstRetry<<min(l.failures, 16), lastRetry))
-		l.failures++
+		l.noteFailure()
 	}
+}
+
+// noteFailure makes the link not worth trying for a while. The caller holds the mutex.
+func (l *link) noteFailure() {
+	l.works, l.retry = false, time.Now().Add(min(firstRetry<<min(l.failures, 16), lastRetry))
+	l.failures++
 }
 
 // retryDirect tries the direct link to a leader again that is reached through a relay. If it works, the sessions switch

@@ -47,14 +47,15 @@ type link struct {
 
 	setup        backoff.Timeout // for gRPC's connecting and handshake
 	probeTimeout backoff.Timeout
+	shrinkAfter  atomic.Int64 // when probeTimeout may become shorter again, by the client's clock
 	singleCalls  atomic.Int32 // running calls that are not repeated, and for which gRPC therefore waits for a lookup
 
 	denied atomic.Pointer[deniedStream] // the latest stream that was not authenticated, or nil
 
 	mutex    sync.Mutex
 	streams  []*stream // if there is none, the next call opens one
-	works    bool      // the latest stream was answered
-	failures int       // number of streams since then that were not
+	works    bool      // the latest stream was answered, and has not failed a probe since
+	failures int       // number of streams and probes since then that were not answered
 	retry    time.Time // when to try again after these
 	leader   uint64    // the member that must answer there, unless the link is to an endpoint
 	direct   *link     // for relaying: the link to the leader that failed, or nil
@@ -121,6 +122,7 @@ func (l *link) send(now time.Duration, from *Session, sending session.Send) {
 	}
 	*queue = append(*queue, wire.Call{ID: s.calls, Request: sending.Command})
 	s.pending[s.calls] = pending
+	s.prober.called()
 	if pending.waits {
 		s.waits++
 	} else {
@@ -148,6 +150,7 @@ func (l *link) begin(timeout time.Duration) *stream {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	s := &stream{link: l, cancel: cancel, timeout: timeout, begun: time.Now(), wake: make(chan struct{}, 1), pending: make(map[uint64]pendingCall)}
 	l.streams = append(l.streams, s)
+	s.restartProbing(false)
 	go s.run(ctx)
 	return s
 }

@@ -102,6 +102,7 @@ func (l *Lock) LockAgain(ctx context.Context) (*Lock, error) {
 	}
 	options := []MutexOption{WithValue(string(l.mutex.value)), AtLeast(l.mutex.atLeast), AtMost(l.mutex.atMost), withShape(l.mutex.shape)}
 	call := acquisition{client: l.locks.client, mutex: newMutex(nil, l.Name(), options), wait: lockfsm.Forever, pool: l.locks.pool}
+	call.mutex.maxWait = l.mutex.maxWait
 	l.mutex.hold.Swap(nil).endReplaced()
 	if err := call.mutex.observeWait(ctx, call.client, func() error { return call.run(ctx) }); err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ func (l *Locks) TryDoAll(ctx context.Context, names []string, work func(context.
 }
 
 // LockAll is like Lock for 1 to 16 different names. The caller gets all locks or none. They are exclusive and have no
-// minimum or maximum time, so the only option is WithValue.
+// minimum or maximum time, so the only options are WithValue and MaxWait.
 //
 // The locks are taken in one session, in the byte order of their names, so sets never deadlock with each other. Earlier
 // names are held while later ones are awaited. If one of them is lost meanwhile, LockAll releases the others and starts
@@ -77,6 +77,8 @@ func (l *Locks) takeSet(ctx context.Context, names []string, wait time.Duration,
 	if err := l.refuseSet(ctx, names, wait, options); err != nil {
 		return nil, err
 	}
+	ctx, cancel := l.client.limitWait(ctx, newMutex(nil, "", options).maxWait, wait, len(names))
+	defer cancel()
 	for before, retries := error(nil), 0; ; {
 		set := &LockSet{parts: make([]*Lock, len(names)), progress: lockset.Begin(names)}
 		set.ctx, set.cancel = context.WithCancelCause(context.Background())

@@ -62,7 +62,7 @@ func (c *Client) TryDo(ctx context.Context, name string, work func(context.Conte
 
 // Do acquires the lock name, waiting if necessary, and calls work while holding it. The context passed to work is
 // derived from ctx, is canceled when the lock is lost, and carries the fencing token (see Token). When work returns, Do
-// releases the lock, even if ctx is done.
+// releases the lock, even if ctx is done. If ctx has a deadline, pass MaxWait, so that time is left for the work.
 //
 // Do returns the error of work. If the lock was lost before work returned, the error also matches ErrLost; if work
 // nevertheless returned nil, it matches ErrLostAfterWork too. Test for ErrLostAfterWork before retrying the work. If
@@ -85,11 +85,12 @@ func (l *Locks) TryDo(ctx context.Context, name string, work func(context.Contex
 	return during(ctx, lock, work)
 }
 
-// Lock waits until the lock name is granted or ctx is done. If the session is lost during the wait, Lock queues again
-// in a new session. It gives up if it can't open a session within the timeout of WithServerTimeout. So if no server is
-// reachable, Lock fails within that timeout plus the TTL. It returns the same errors as NewSession and Mutex.Lock. If
-// ctx is derived from the context of a lock with the same name, Lock fails immediately, because it could deadlock.
-// That includes a second seat, a second shared grant, and the upgrade of a shared lock.
+// Lock waits until the lock name is granted, ctx is done, or the limit of MaxWait is over. If the session is lost
+// during the wait, Lock queues again in a new session. It gives up if it can't open a session within the timeout of
+// WithServerTimeout. So if no server is reachable, Lock fails within that timeout plus the TTL. It returns the same
+// errors as NewSession and Mutex.Lock. If ctx is derived from the context of a lock with the same name, Lock fails
+// immediately, because it could deadlock. That includes a second seat, a second shared grant, and the upgrade of a
+// shared lock.
 //
 // Call Unlock when the work is done, even if the lock was lost.
 func (l *Locks) Lock(ctx context.Context, name string, options ...MutexOption) (*Lock, error) {

@@ -27,6 +27,7 @@ type Mutex struct {
 	value   []byte
 	atLeast time.Duration
 	atMost  time.Duration
+	maxWait time.Duration         // zero: none
 	grant   atomic.Pointer[grant] // nil: not locked
 	hold    atomic.Pointer[span]  // of that grant, for the client's observer
 	caller  *localCaller          // nil unless it is acquired through Locks

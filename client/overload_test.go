@@ -47,6 +47,9 @@ var limitedCalls = map[string]struct {
 	"set": {withinASecond(func(ctx context.Context, c *client.Client, work func(context.Context) error) error {
 		return c.DoAll(ctx, []string{"app/a", "app/b", "app/c", "app/d"}, work)
 	}), context.DeadlineExceeded},
+	"set with MaxWait": {func(c *client.Client, _ *client.Session, work func(context.Context) error) error {
+		return c.DoAll(context.Background(), []string{"app/a", "app/b", "app/c", "app/d"}, work, client.MaxWait(time.Second))
+	}, client.ErrTimedOut},
 	"LockWithin": {func(_ *client.Client, s *client.Session, work func(context.Context) error) error {
 		ctx, mutex := context.Background(), s.Mutex("app/a")
 		if err := mutex.LockWithin(ctx, time.Second); err != nil {

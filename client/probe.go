@@ -9,96 +9,163 @@ import (
 	"lockd/wire"
 )
 
-// A request that waits for a lock is not answered until its grant, and with a long TTL no renewal shows in time that
-// its server has stopped or is cut off. So a stream that has been quiet probes its server.
+// A request that waits for a lock is not answered until its grant, and an answer that is overdue may be due to a slow
+// disk. Neither shows whether the server has stopped or is cut off. So a stream that has been quiet probes its server.
+//
+// If the probe fails, the sessions ask other members, which name a new leader or relay to this one. The stream stays
+// open for a while: a server or a link that is only slow answers there sooner than over any new connection.
 const (
-	// probeAfter is how long a stream with waiting requests or releases may be quiet; other streams have pingAfter.
-	// Renewals at the default TTL come more often, so they need no probe.
-	probeAfter = 3500 * time.Millisecond
+	// A call lets its server be silent for a quarter of the time for which it has waited, within these bounds. So many
+	// idle waiters cost little, and with the default TTL nothing, because renewals come more often. A stream without
+	// calls has pingAfter.
+	minProbeAfter, maxProbeAfter = 400 * time.Millisecond, 3500 * time.Millisecond
 	// A probe's timeout follows the time that the server takes to answer, within these bounds.
 	minProbeTimeout, maxProbeTimeout = time.Second, 16 * time.Second
 	// probeTicks is in how many parts that timeout is counted. A pause of this process then uses up only one, and the
 	// answer that has arrived meanwhile is read before the next.
 	probeTicks = 4
+	// timeoutsUntilDrop is after how many such timeouts a silent stream is ended.
+	timeoutsUntilDrop = 3
 )
 
 // probe is answered by every release, on both kinds of channel, and without the log. Unlike a ping of the connection,
 // it passes the server's loop and any relay.
 var probe = wire.Call{ID: math.MaxUint64, Request: server.Inspect{}}
 
-// prober is the state of a stream's probes. The link's mutex guards it.
+// prober is the state of a stream's probes. It also runs while the stream connects, which may take for ever with the
+// user's own dialer. The link's mutex guards it.
 type prober struct {
-	timer   *time.Timer   // nil: the stream is not open
-	heardAt time.Time     // when the server last sent something
-	sentAt  time.Time     // of the probe, if the server has sent nothing since
-	tick    time.Duration // a part of its timeout
-	ticks   int           // that have passed
+	timer     *time.Timer // nil: the stream has ended
+	distant   bool        // the timer is set to later than a new call allows
+	connected bool
+	heardAt   time.Time // when the server last sent something
+	sentAt    time.Time // of the probe, if the server has sent nothing since
+	ticks     int       // that have passed since then
 }
 
-func (s *stream) startProbing() (stop func()) {
-	s.link.mutex.Lock()
-	defer s.link.mutex.Unlock()
-	s.prober = prober{timer: time.AfterFunc(probeAfter, s.checkServer), heardAt: time.Now()}
-	return func() {
-		s.link.mutex.Lock()
-		defer s.link.mutex.Unlock()
+// restartProbing forgets the silence so far. The caller holds the link's mutex.
+func (s *stream) restartProbing(connected bool) {
+	s.stopProbing()
+	s.prober = prober{timer: time.AfterFunc(minProbeAfter, s.checkServer), connected: connected, heardAt: time.Now()}
+}
+
+// stopProbing is idempotent. The caller holds the link's mutex.
+func (s *stream) stopProbing() {
+	if s.prober.timer != nil {
 		s.prober.timer.Stop()
-		s.prober = prober{}
+	}
+	s.prober = prober{}
+}
+
+// called prepares for a new call. The caller holds the link's mutex.
+func (p *prober) called() {
+	if p.distant {
+		p.checkAfter(minProbeAfter)
 	}
 }
 
-// heard records a sign of life. The caller holds the link's mutex.
-func (s *stream) heard() {
+func (p *prober) checkAfter(delay time.Duration) {
+	p.distant = delay > minProbeAfter && p.sentAt.IsZero()
+	p.timer.Reset(delay)
+}
+
+// heard records a sign of life, and reports whether a probe had failed. The caller holds the link's mutex.
+func (s *stream) heard() (late bool) {
 	p := &s.prober
 	if p.heardAt = time.Now(); !p.sentAt.IsZero() {
 		s.link.noteAnswerTime(p.heardAt.Sub(p.sentAt))
-		p.sentAt = time.Time{}
-		p.timer.Reset(probeAfter)
+		late, p.sentAt, p.ticks = p.ticks >= probeTicks, time.Time{}, 0
+		p.checkAfter(minProbeAfter)
 	}
+	return late
 }
 
-// noteAnswerTime makes the timeout of probes twice took. It shrinks by a quarter at most, because a server that is slow
-// at times would otherwise be dropped again and again.
+// noteAnswerTime makes the timeout of probes twice took. It shrinks by a quarter at most, and only once in
+// maxProbeAfter, because a server that is slow at times would otherwise be left again and again.
 func (l *link) noteAnswerTime(took time.Duration) {
-	l.probeTimeout.Note(max(took, l.probeTimeout.Limit()*3/8))
+	now, limit := l.client.settings.clock(), l.probeTimeout.Limit()
+	if 2*took >= limit || int64(now) >= l.shrinkAfter.Load() {
+		l.probeTimeout.Note(max(took, limit*3/8))
+		l.shrinkAfter.Store(int64(now + maxProbeAfter))
+	}
 }
 
 // checkServer is the timer's function.
 func (s *stream) checkServer() {
-	if s.probeIfQuiet() {
+	switch failed, drop := s.probeIfQuiet(); {
+	case drop:
 		s.link.noteAnswerTime(s.link.probeTimeout.Limit())
 		s.cancel(errNoAnswer)
 		s.link.abandonServer()
+	case failed:
+		s.link.client.disconnectSessions(s.link)
 	}
 }
 
-// probeIfQuiet sends a probe if one is due, and reports whether the previous one has failed.
-func (s *stream) probeIfQuiet() (failed bool) {
-	s.link.mutex.Lock()
-	defer s.link.mutex.Unlock()
-	p := &s.prober
-	if p.timer == nil {
-		return false
-	}
-	if !p.sentAt.IsZero() {
-		if p.ticks++; p.ticks < probeTicks {
-			p.timer.Reset(p.tick)
+// probeIfQuiet sends a probe if one is due. It reports whether the previous one has failed, and whether the stream is
+// to be ended for that.
+func (s *stream) probeIfQuiet() (failed, drop bool) {
+	l, p := s.link, &s.prober
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	switch {
+	case p.timer == nil:
+		return false, false
+	case p.sentAt.IsZero():
+		if typical := l.client.roundTrips.typical(); 2*typical < l.probeTimeout.Limit() {
+			l.noteAnswerTime(typical) // a busy stream has no probes that would shorten the timeout
 		}
-		return p.ticks == probeTicks
+		if left := s.untilProbe(); left > 0 {
+			p.checkAfter(left)
+			return false, false
+		}
+		p.sentAt, s.urgent = time.Now(), append(s.urgent, probe)
+		wakeUp(s.wake)
+	default:
+		p.ticks++
+		failed = p.ticks%probeTicks == 0
 	}
-	patience, timeout := probeAfter, s.link.probeTimeout.Limit()
-	if s.waits == 0 && !s.givesBack() {
-		patience, timeout = pingAfter, max(timeout, pingTimeout)
+	p.checkAfter(s.probeTimeout() / probeTicks)
+	if failed {
+		l.noteFailure() // under the mutex, or it could undo what a late answer has done
 	}
-	if left := patience - time.Since(p.heardAt); left > 0 {
-		p.timer.Reset(min(left, probeAfter)) // a request may begin to wait meanwhile
-		return false
+	return failed, failed && p.connected && (p.ticks >= timeoutsUntilDrop*probeTicks || s.blocksOnlyEndpoint())
+}
+
+// untilProbe returns for how much longer the server may be silent. The silence before a call does not count for it, or
+// each call after a pause would be followed by a probe.
+func (s *stream) untilProbe() time.Duration {
+	now, silence := s.link.client.settings.clock(), time.Since(s.prober.heardAt)
+	if silence < minProbeAfter {
+		return minProbeAfter - silence // a busy stream need not look at all its calls
 	}
-	p.sentAt, s.urgent = time.Now(), append(s.urgent, probe)
-	p.tick, p.ticks = timeout/probeTicks, 0
-	p.timer.Reset(p.tick)
-	wakeUp(s.wake)
-	return false
+	left := pingAfter - silence
+	for _, call := range s.pending {
+		age := now - call.queued
+		left = min(left, min(max((age-silence)/4, minProbeAfter), maxProbeAfter)-min(age, silence))
+	}
+	return left
+}
+
+// probeTimeout leaves a session that is being renewed half of its lease for another way to the leader, however slow the
+// server has been before.
+func (s *stream) probeTimeout() time.Duration {
+	timeout := s.link.probeTimeout.Limit()
+	if !s.prober.connected {
+		timeout = max(timeout, s.timeout)
+	}
+	for _, call := range s.pending {
+		if _, renews := call.command.(lockfsm.Renew); renews {
+			timeout = min(timeout, call.session.Left()/2)
+		}
+	}
+	return max(timeout, minProbeTimeout)
+}
+
+// blocksOnlyEndpoint reports whether callers wait, and only a new connection can lead them to another member, as behind
+// a load balancer.
+func (s *stream) blocksOnlyEndpoint() bool {
+	return len(s.link.client.endpoints) == 1 && s.link.kind != toLeader && (s.waits > 0 || s.givesBack())
 }
 
 // givesBack reports whether a pending call frees a lock, for which other clients may be waiting.

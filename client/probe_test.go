@@ -16,12 +16,13 @@ func TestAPauseOfTheProcessDoesNotFailAProbe(t *testing.T) {
 		go c.Locks(TTL(time.Hour)).Do(t.Context(), "a", succeed)
 		synctest.Wait()
 		n.hold()
-		n.advance(probeAfter)
+		n.advance(minProbeAfter)
 		synctest.Wait()
 		s := c.links[0].streams[0]
 		require.NotZero(t, s.prober.sentAt)
 		s.prober.timer.Stop()
 		n.advance(2 * minProbeTimeout)
-		require.False(t, s.probeIfQuiet())
+		failed, _ := s.probeIfQuiet()
+		require.False(t, failed)
 	})
 }

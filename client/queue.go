@@ -79,10 +79,12 @@ func (c *localCaller) reached(stage localqueue.Stage) bool {
 }
 
 // sleep returns nil when the caller is woken, or when interrupt is closed.
-func (c *localCaller) sleep(ctx context.Context, closing, interrupt <-chan struct{}) error {
+func (c *localCaller) sleep(ctx context.Context, closing, interrupt <-chan struct{}, waitOver <-chan time.Time) error {
 	select {
 	case <-c.wake:
 	case <-interrupt:
+	case <-waitOver:
+		return waitRanOut(c.name)
 	case <-ctx.Done():
 		return about("lock", c.name, contextError(ctx))
 	case <-closing:
@@ -115,7 +117,8 @@ func (c *localCaller) stepBack(limit *RefusedError, again time.Duration) (waits 
 
 // explain adds to the error of a caller whose time is up that a limit keeps the first caller out, if so.
 func (c *localCaller) explain(ctx context.Context, err error) error {
-	if _, explained := errors.AsType[*OutOfTimeError](err); explained || !errors.Is(err, ctx.Err()) {
+	ranOut := errors.Is(err, ErrTimedOut)
+	if _, explained := errors.AsType[*OutOfTimeError](err); explained || !ranOut && !errors.Is(err, ctx.Err()) {
 		return err
 	}
 	var limit *RefusedError
@@ -124,8 +127,11 @@ func (c *localCaller) explain(ctx context.Context, err error) error {
 			limit = q.limit
 		}
 	})
-	if limit == nil {
+	switch {
+	case limit == nil:
 		return err
+	case ranOut:
+		return &RefusedError{Operation: "lock", Subject: c.name, Status: lockfsm.TimedOut, Detail: limit.detail()}
 	}
 	return outOfTimeAt(ctx, limit)
 }

@@ -66,6 +66,21 @@ func TestAnErrorAtAQuotaBeginsWithIt(t *testing.T) {
 	})
 }
 
+func TestMaxWaitEndsAtAQuotaAndNamesIt(t *testing.T) {
+	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
+		g.limitApp("locks: 1")
+		c, _ := g.connect(oldSecret)
+		g.hold(c, time.Hour)
+		ended, began := make(chan error), time.Now()
+		for range 2 { // the second one waits in the process
+			go func() { ended <- c.Do(t.Context(), "app/a", noWork, client.MaxWait(time.Second)) }()
+		}
+		require.ErrorContains(t, <-ended, "locks: 1")
+		require.ErrorContains(t, <-ended, "locks: 1")
+		require.Less(t, time.Since(began), 3*time.Second)
+	})
+}
+
 func TestTheQuotaOfSessionsIsNamedAlthoughOtherCallsSucceed(t *testing.T) {
 	overBothChannels(t, 1, func(t *testing.T, g *guarded) {
 		g.limitApp("sessions: 1")
@@ -162,6 +177,9 @@ func TestABacklogWithDeadlinesLeavesHalfOfTheQuota(t *testing.T) {
 		require.NoError(t, worker.Do(within(t), "app/b", noWork))
 		backlog := startBurst(t, 30, func(i int, work func(context.Context) error) error {
 			<-time.After(time.Duration(i) * 10 * time.Millisecond)
+			if i%2 == 0 {
+				return worker.Do(t.Context(), "app/a", work, client.MaxWait(time.Minute))
+			}
 			return worker.Do(within(t), "app/a", work)
 		})
 		<-time.After(time.Second)

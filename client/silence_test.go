@@ -2,8 +2,11 @@ package client_test
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,7 +39,7 @@ func silence(t *testing.T, cluster *lockdtest.Server, member raft.ID) {
 	}
 }
 
-func TestALoneWaiterLeavesASilentLeaderWithinFiveSeconds(t *testing.T) {
+func TestALoneWaiterLeavesASilentLeader(t *testing.T) {
 	forEachChannel(t, func(t *testing.T, options []client.Option) {
 		for ttl, leaderIsEndpoint := range map[time.Duration]bool{time.Minute: true, time.Hour: false} {
 			t.Run(ttl.String(), func(t *testing.T) {
@@ -55,7 +58,7 @@ func waitAtASilentLeader(t *testing.T, ttl time.Duration, leaderIsEndpoint bool,
 			endpoints = append(endpoints, cluster.Nodes[id].ClientAddress())
 		}
 	}
-	_, err := cluster.Client().Grab(t.Context(), "app/a", client.GrabOptions{TTL: 2 * time.Second})
+	_, err := cluster.Client().Grab(t.Context(), "app/a", client.GrabOptions{TTL: time.Second})
 	require.NoError(t, err)
 	locks, done := connectTo(t, cluster, endpoints, options...).Locks(client.TTL(ttl)), make(chan error)
 	go func() { done <- locks.Do(t.Context(), "app/a", noWork) }()
@@ -63,22 +66,122 @@ func waitAtASilentLeader(t *testing.T, ttl time.Duration, leaderIsEndpoint bool,
 	silence(t, cluster, leader)
 	began := time.Now()
 	require.NoError(t, <-done)
-	require.Less(t, time.Since(began), 5*time.Second)
+	require.Less(t, time.Since(began), 2*time.Second)
 }
 
-func TestAReleaseLeavesASilentConnectionWithinFiveSeconds(t *testing.T) {
+// With one member, only a new connection helps, as behind a load balancer.
+func TestAReleaseLeavesASilentConnection(t *testing.T) {
+	for _, start := range []func(testing.TB) *lockdtest.Server{lockdtest.Start, lockdtest.StartThree} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := start(t)
+			lock, err := cluster.Client().Locks(client.TTL(time.Hour)).Lock(t.Context(), "a")
+			require.NoError(t, err)
+			leader, host := cluster.Nodes[cluster.Leader()].ClientAddress(), cluster.Network.Host("127.0.0.1")
+			synctest.Wait()
+			remote, i := host.Connections(), -1
+			host.Sever(true, func() bool { i++; return remote[i].String() == leader })
+			began := time.Now()
+			require.NoError(t, lock.Unlock(t.Context()))
+			require.Less(t, time.Since(began), 1500*time.Millisecond)
+		})
+	}
+}
+
+// traffic counts what a client does on the network.
+type traffic struct{ dials, writes atomic.Int64 }
+
+func (n *traffic) option(cluster *lockdtest.Server) client.Option {
+	return client.WithDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		n.dials.Add(1)
+		connection, err := cluster.Dial(ctx, address)
+		return countedConn{connection, n}, err
+	})
+}
+
+type countedConn struct {
+	net.Conn
+	traffic *traffic
+}
+
+func (c countedConn) Write(data []byte) (int, error) {
+	c.traffic.writes.Add(1)
+	return c.Conn.Write(data)
+}
+
+// A client has one connection to each member that it has asked. A relay needs another.
+func TestASlowLeaderIsNotTakenForASilentOne(t *testing.T) {
+	t.Parallel()
+	const disks, leader, links = "disks", "the leader's answers", "all links"
+	for _, slow := range []struct {
+		what   string
+		by     time.Duration
+		relays int64
+	}{
+		{disks, 1500 * time.Millisecond, 0}, {links, 1800 * time.Millisecond, 0},
+		{leader, 900 * time.Millisecond, 0}, {leader, 2 * time.Second, 1}, // its first answer is as late as none
+	} {
+		t.Run(fmt.Sprint(slow.what, "/", slow.by), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster, network := lockdtest.StartThree(t), new(traffic)
+				first := cluster.Leader()
+				c := connectTo(t, cluster, cluster.Endpoints(), network.option(cluster))
+				lock, err := c.Locks().Lock(t.Context(), "app/held")
+				require.NoError(t, err)
+				for id := range cluster.Members {
+					if slow.what == disks {
+						t.Cleanup(cluster.Disk(id).Slow(slow.by))
+					} else if slow.what == links || id == first {
+						t.Cleanup(cluster.Host(id).Delay(cluster.Network.Host("127.0.0.1"), slow.by))
+					}
+				}
+				for range 4 {
+					<-time.After(5 * time.Second)
+					require.NoError(t, c.Do(t.Context(), "app/a", noWork))
+				}
+				require.NoError(t, lock.Unlock(t.Context()))
+				require.LessOrEqual(t, network.dials.Load(), 3+slow.relays)
+			})
+		})
+	}
+}
+
+func TestAClientReturnsFromTheRelayAndForgetsThatItsLeaderWasSlow(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := lockdtest.StartThree(t)
-		lock, err := cluster.Client().Locks(client.TTL(time.Hour)).Lock(t.Context(), "a")
-		require.NoError(t, err)
-		leader, host := cluster.Nodes[cluster.Leader()].ClientAddress(), cluster.Network.Host("127.0.0.1")
-		synctest.Wait()
-		remote, i := host.Connections(), -1
-		host.Sever(true, func() bool { i++; return remote[i].String() == leader })
-		began := time.Now()
-		require.NoError(t, lock.Unlock(t.Context()))
-		require.Less(t, time.Since(began), 5*time.Second)
+		leader, clients := cluster.Host(cluster.Leader()), cluster.Network.Host("127.0.0.1")
+		locks := cluster.Client().Locks(client.TTL(time.Hour))
+		timeToLock := func() time.Duration {
+			began := time.Now()
+			require.NoError(t, locks.Do(t.Context(), "app/a", noWork))
+			return time.Since(began)
+		}
+		timeToLock()
+		for _, silence := range []time.Duration{2 * time.Second, 5 * time.Second, 2 * time.Second} {
+			time.AfterFunc(silence, leader.Cut(clients))
+			require.InDelta(t, 1.4, timeToLock().Seconds(), 0.1, "at a relay it would notice nothing")
+			for range 100 { // too busy for probes
+				<-time.After(300 * time.Millisecond)
+				timeToLock()
+			}
+		}
 	})
+}
+
+func TestAnOldWaiterCostsLittle(t *testing.T) {
+	t.Parallel()
+	for ttl, perMinute := range map[time.Duration]int64{client.DefaultTTL: 19, time.Hour: 18} { // renewals, or probes
+		synctest.Test(t, func(t *testing.T) {
+			cluster, network := lockdtest.Start(t), new(traffic)
+			block(t, cluster.Client())
+			c := connectTo(t, cluster, cluster.Endpoints(), network.option(cluster))
+			go c.Locks(client.TTL(ttl)).Do(t.Context(), "app/a", noWork)
+			<-time.After(time.Minute)
+			network.writes.Store(0)
+			<-time.After(time.Minute)
+			require.LessOrEqual(t, network.writes.Load(), perMinute)
+		})
+	}
 }
 
 func TestAMemberThatHasBecomeSlowIsNotDroppedAgainAndAgain(t *testing.T) {

@@ -63,6 +63,9 @@ type pendingCall struct {
 func (s *stream) run(ctx context.Context) {
 	greeted, err := s.serve(ctx)
 	s.cancel(nil)
+	s.link.mutex.Lock()
+	s.stopProbing()
+	s.link.mutex.Unlock()
 	denial, denied := errors.AsType[*RefusedError](err) // no other refusal ends a stream
 	if denied {
 		s.link.denied.Store(&deniedStream{s.shown, time.Now()})
@@ -98,12 +101,14 @@ func (s *stream) serve(ctx context.Context) (greeted bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	s.link.mutex.Lock()
+	s.restartProbing(true)
+	s.link.mutex.Unlock()
 	if s.link.kind != toEndpoint || s.link.denied.Load() == nil {
 		s.link.streamOpened()
 	}
 	s.allowDirectWrites(to)
 	s.opened = s.link.client.settings.clock()
-	defer s.startProbing()()
 	ended := make(chan error, 1)
 	go func() { ended <- s.read(to) }()
 	var checkTimer <-chan time.Time // checks for use and for a better link, unless this is an endpoint
@@ -265,21 +270,26 @@ func (s *stream) read(from channel) error {
 		if err != nil {
 			return err
 		}
-		s.setDelivering(true)
+		if late := s.setDelivering(true); late {
+			s.link.streamOpened()
+		}
 		defer s.setDelivering(false)
 		return s.deliver(replies)
 	})
 }
 
-func (s *stream) setDelivering(delivering bool) {
+// setDelivering reports whether the server has just been heard again after a failed probe.
+func (s *stream) setDelivering(delivering bool) (late bool) {
 	s.link.mutex.Lock()
 	defer s.link.mutex.Unlock()
 	s.delivering, s.askedSince = delivering, 0
 	if delivering {
-		s.heard()
-	} else if len(s.queue)+len(s.urgent) > 0 {
+		return s.heard()
+	}
+	if len(s.queue)+len(s.urgent) > 0 {
 		wakeUp(s.wake)
 	}
+	return false
 }
 
 // deliver passes replies to the sessions that wait for them.

@@ -38,12 +38,16 @@ func (m *Mutex) margin() time.Duration {
 	return time.Duration(marginRoundTrips+m.laterRoundTrips)*m.session.client.roundTrips.typical() + marginSlack
 }
 
-// awaitDeadline keeps a caller until its deadline, after the servers have ended its wait. It returns errAskAgain if the
-// clocks disagree: far more than the margin is left, or ctx outlives its deadline, as one of a fake clock does.
+// awaitDeadline keeps a caller until its deadline, after the servers have ended its wait, unless that was the limit of
+// MaxWait. It returns errAskAgain if the clocks disagree: far more than the margin is left, or ctx outlives its
+// deadline, as one of a fake clock does.
 func (m *Mutex) awaitDeadline(ctx context.Context, margin time.Duration) error {
-	deadline, _ := ctx.Deadline()
+	if left, limited := waitLeft(ctx); limited && left <= 0 {
+		return waitRanOut(m.name)
+	}
+	deadline, limited := ctx.Deadline()
 	left := time.Until(deadline)
-	if left > 2*margin {
+	if !limited || left > 2*margin {
 		return errAskAgain
 	}
 	select {

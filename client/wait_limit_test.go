@@ -69,7 +69,7 @@ func TestADeadlineIsAWaitLimitWhileTheClusterSupportsThat(t *testing.T) {
 
 		synctest.Wait()
 		c.released = nil
-		<-time.After(probeAfter)
+		<-time.After(maxProbeAfter)
 		ask() // it finds that out, on the same stream
 		require.Positive(t, ask().WaitLimit)
 

@@ -14,21 +14,27 @@ import (
 	"lockd/raft"
 )
 
-// LeaderFailure is a way to lose a leader.
+// LeaderFailure is a way to lose a leader, or something else that holds its callers up.
 type LeaderFailure struct {
 	Name          string
-	maxMedian     time.Duration // bounds the median time of recovery; an election timeout is 300 to 600 ms
-	inflict       func(*Node) error
+	maxMedian     time.Duration                          // bounds the median time of recovery; an election timeout is 300 to 600 ms
+	prepare       func(context.Context, *failover) error // may be nil
+	inflict       func(*Node) error                      // nil: prepare has done the harm, and the leader is healthy
 	awaitRecovery func(context.Context, *failover) error // returns when the cluster has recovered
 	undo          func(context.Context, *Node) error     // makes the old leader a healthy member again
 }
 
 var (
-	killed     = LeaderFailure{"kill -9", 600 * time.Millisecond, func(n *Node) error { n.Kill(); return nil }, awaitGrant, startAgain}
-	terminated = LeaderFailure{"SIGTERM", 100 * time.Millisecond, func(n *Node) error { n.Terminate(); return nil }, awaitGrant, startAgain}
-	suspended  = LeaderFailure{"SIGSTOP", time.Second, suspend, awaitOtherLeader, resume}
-	silent     = LeaderFailure{"silence", silenceBound, suspend, awaitGrant, resume} // SIGSTOP, as a caller sees it
-	stalled    = LeaderFailure{"a stalled disk", maxStallRecovery, (*Node).stall, awaitGrantOfOther, func(_ context.Context, n *Node) error { return os.Remove(n.stallFile()) }}
+	killed     = LeaderFailure{"kill -9", 600 * time.Millisecond, nil, func(n *Node) error { n.Kill(); return nil }, awaitGrant, startAgain}
+	terminated = LeaderFailure{"SIGTERM", 100 * time.Millisecond, nil, func(n *Node) error { n.Terminate(); return nil }, awaitGrant, startAgain}
+	suspended  = LeaderFailure{"SIGSTOP", time.Second, nil, suspend, awaitOtherLeader, resume}
+	stalled    = LeaderFailure{"a stalled disk", maxStallRecovery, nil, (*Node).stall, awaitGrantOfOther, func(_ context.Context, n *Node) error { return os.Remove(n.stallFile()) }}
+
+	// These count until a caller is served: see trial_failover_callers.go.
+	silent         = LeaderFailure{"silence", maxSilentStall, newCaller, suspend, awaitGrant, resume}
+	silentAtWaiter = LeaderFailure{"silence, waiter", maxSilentStall + waitedBefore/4, queueWaiter, suspend, awaitWaiter, resume}
+	silentPath     = LeaderFailure{"a silent path", maxSilentStall, silencePath, nil, awaitGrant, nil}
+	overloaded     = LeaderFailure{"overload", measuredJobs * jobTime * 10 / 8, overload, nil, awaitJobs, nil}
 )
 
 // maxStallRecovery bounds the median time of recovery from a leader whose disk is slow or hangs.
@@ -36,7 +42,7 @@ const maxStallRecovery = time.Second
 
 // LeaderFailures returns all failures that Failover measures.
 func LeaderFailures() []LeaderFailure {
-	return []LeaderFailure{killed, terminated, suspended, stalled, silent}
+	return []LeaderFailure{killed, terminated, suspended, stalled, silent, silentAtWaiter, silentPath, overloaded}
 }
 
 // failover is a cluster whose leader has failed, and a client that wants a lock.
@@ -45,6 +51,7 @@ type failover struct {
 	watcher *client.Client
 	mutex   *client.Mutex
 	leader  *Node
+	served  chan error // the outcomes of callers that prepare has started
 }
 
 // awaitGrant waits until a lock is granted.
@@ -96,7 +103,8 @@ const failoverLimit = 30 * time.Second
 func Median(sorted []time.Duration) time.Duration { return sorted[len(sorted)/2] }
 
 // Failover measures, run by run, how long the cluster takes to recover from each failure: until the first grant and,
-// for a suspended leader, whose clients notice later, also until another member leads.
+// for a suspended leader, whose clients notice later, also until another member leads. For overload, it measures how
+// long one second of work takes.
 func Failover(ctx context.Context, c *Cluster, runs int, progress io.Writer) ([]FailoverTimes, error) {
 	return c.failovers(ctx, LeaderFailures(), runs, progress)
 }
@@ -138,13 +146,22 @@ func (c *Cluster) failover(ctx context.Context, watcher *client.Client, session 
 	if err != nil {
 		return 0, err
 	}
-	f := &failover{c, watcher, session.Mutex("failover"), leader}
+	ctx, endCallers := context.WithCancel(ctx)
+	defer endCallers()
+	f := &failover{c, watcher, session.Mutex("failover"), leader, make(chan error)}
 	if err := acquireAndRelease(ctx, f.mutex); err != nil {
 		return 0, err
 	}
+	if failure.prepare != nil {
+		if err := failure.prepare(ctx, f); err != nil {
+			return 0, err
+		}
+	}
 	start := time.Now()
-	if err := failure.inflict(leader); err != nil {
-		return 0, err
+	if failure.inflict != nil {
+		if err := failure.inflict(leader); err != nil {
+			return 0, err
+		}
 	}
 	recovering, cancel := context.WithTimeoutCause(ctx, failoverLimit, fmt.Errorf("the cluster has not recovered after %v", failoverLimit))
 	defer cancel()
@@ -152,6 +169,9 @@ func (c *Cluster) failover(ctx context.Context, watcher *client.Client, session 
 		return 0, errors.Join(err, context.Cause(recovering))
 	}
 	gap := time.Since(start)
+	if failure.inflict == nil {
+		return gap, nil
+	}
 	if err := failure.undo(ctx, leader); err != nil {
 		return 0, err
 	}

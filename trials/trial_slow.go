@@ -143,12 +143,12 @@ func (t SlowTrial) HandOver(ctx context.Context) (times []FailoverTimes, err err
 	}
 	disk := func(n *Node) *SlowDisk { return c.disks[n.ID-1] }
 	slow := LeaderFailure{
-		fmt.Sprintf("flushes of %v", slowLeaderFlush), maxStallRecovery,
+		fmt.Sprintf("flushes of %v", slowLeaderFlush), maxStallRecovery, nil,
 		func(n *Node) error { disk(n).SetFlush(slowLeaderFlush); return nil }, awaitGrantOfOther,
 		func(_ context.Context, n *Node) error { disk(n).SetFlush(0); return nil },
 	}
 	hanging := LeaderFailure{
-		"a disk that hangs", maxStallRecovery, func(n *Node) error { disk(n).Hang(); return nil }, awaitGrantOfOther,
+		"a disk that hangs", maxStallRecovery, nil, func(n *Node) error { disk(n).Hang(); return nil }, awaitGrantOfOther,
 		func(_ context.Context, n *Node) error { disk(n).Resume(); return nil },
 	}
 	return c.failovers(ctx, []LeaderFailure{slow, hanging}, t.Runs, cmp.Or(t.Progress, io.Discard))

@@ -37,16 +37,16 @@ func printVerdict(v trials.Verdict) {
 
 func (t *trialFlags) failover() *cobra.Command {
 	var runs int
-	const short = "Measure the time without grants after the leader is killed, shut down or suspended, or its disk hangs"
+	const short = "Measure how long callers stall when the leader fails or is out of reach, or a lock is overloaded"
 	command := t.clusterTrial("failover", short, func(ctx context.Context, c *trials.Cluster) error {
 		report, err := trials.Failover(ctx, c, runs, progressWriter())
 		if err != nil {
 			return err
 		}
-		printf("time to the first new grant, after SIGSTOP to the next leader (median and range of %d runs):\n", runs)
+		printf("time to the first new grant, after SIGSTOP to the next leader, and under overload for 1s of work (median and range of %d runs):\n", runs)
 		var broken []string
 		for _, times := range report {
-			printf("  after %-14s  %v (%v to %v)\n", times.Fall, trials.Median(times.Took), times.Took[0], times.Took[runs-1])
+			printf("  after %-15s  %v (%v to %v)\n", times.Fall, trials.Median(times.Took), times.Took[0], times.Took[runs-1])
 			broken = append(broken, times.BrokenBounds()...)
 		}
 		return conclude(nil, broken)

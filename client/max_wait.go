@@ -1,0 +1,84 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"lockd/lockfsm"
+)
+
+// MaxWait limits the wait for a lock, or for all locks of a set together, and not the work under it. At the limit the
+// error matches ErrTimedOut, as with Mutex.LockWithin. Even the shortest limit lets the servers grant a free lock.
+// Calls that don't wait, such as TryDo, ignore the option, and Forever means no limit.
+//
+// Use it if ctx has a deadline that also applies to the work. An overloaded lock serves the caller that has waited for
+// longest, who would otherwise have no time left.
+//
+// The servers end the wait. If they don't answer, or keep refusing the request at a quota, the call fails about a
+// second after the limit, with an *OutOfTimeError.
+func MaxWait(limit time.Duration) MutexOption {
+	return func(m *Mutex) {
+		if m.maxWait = max(limit, shortestWait); limit == Forever {
+			m.maxWait = 0
+		}
+	}
+}
+
+const (
+	// shortestWait is asked for when the limit is over, because only the servers can tell whether the lock is free.
+	shortestWait = time.Millisecond
+	// connectRoundTrips allows for a new connection, such as the one on which a set is confirmed.
+	connectRoundTrips = 4
+)
+
+var errWaitUnanswered = fmt.Errorf("the wait is over: %w", context.DeadlineExceeded)
+
+// limitedWait is the context of a wait with MaxWait. It ends when the servers' answer to the limit is overdue.
+type limitedWait struct {
+	context.Context
+	caller context.Context
+	ends   time.Time
+}
+
+type limitedWaitKey struct{}
+
+// Deadline is the caller's, because a margin is kept before a deadline, and a limit has none.
+func (w *limitedWait) Deadline() (time.Time, bool) { return w.caller.Deadline() }
+
+func (w *limitedWait) Value(key any) any {
+	if key == (limitedWaitKey{}) {
+		return w
+	}
+	return w.Context.Value(key)
+}
+
+// limitWait begins the limit of MaxWait, if there is one, for a wait for a number of locks.
+func (c *Client) limitWait(ctx context.Context, limit, wait time.Duration, locks int) (context.Context, func()) {
+	if limit == 0 || wait == lockfsm.NoWait {
+		return ctx, func() {}
+	}
+	ends, grace := time.Now().Add(limit), answerGrace+time.Duration(locks+connectRoundTrips)*c.roundTrips.typical()
+	limited, cancel := context.WithDeadlineCause(ctx, ends.Add(grace), errWaitUnanswered)
+	return &limitedWait{limited, ctx, ends}, cancel
+}
+
+// waitLeft returns what is left of the limit of MaxWait, if there is one.
+func waitLeft(ctx context.Context) (left time.Duration, limited bool) {
+	if w, is := ctx.Value(limitedWaitKey{}).(*limitedWait); is {
+		return time.Until(w.ends), true
+	}
+	return 0, false
+}
+
+// withinMaxWait shortens the wait that the servers are asked for to what is left of the limit.
+func withinMaxWait(ctx context.Context, asked time.Duration) time.Duration {
+	if left, limited := waitLeft(ctx); limited && (asked == lockfsm.Forever || left < asked) {
+		return min(max(left, shortestWait), lockfsm.MaxWait)
+	}
+	return asked
+}
+
+func waitRanOut(name string) *RefusedError {
+	return &RefusedError{Operation: "lock", Subject: name, Status: lockfsm.TimedOut}
+}

@@ -1,0 +1,133 @@
+package trials
+
+import (
+	"context"
+	"crypto/rand"
+	"net"
+	"time"
+
+	"lockd/client"
+)
+
+// The failures in this file have callers of their own, because a client that has met a silent member is more patient
+// with it for some seconds.
+const (
+	maxSilentStall = 1500 * time.Millisecond // of a caller that has only just asked
+	waitedBefore   = 4 * time.Second         // by the waiter whose leader falls silent
+	shortestTTL    = 3 * time.Second         // with which a holder outlasts a silent path
+
+	jobTime      = 100 * time.Millisecond
+	measuredJobs = 10
+)
+
+// connect returns a client that is closed when ctx ends.
+func (f *failover) connect(ctx context.Context, options ...client.Option) (*client.Client, error) {
+	c, err := client.New(f.cluster.Endpoints(), options...)
+	if err == nil {
+		context.AfterFunc(ctx, func() { _ = c.Close() }) // what it still holds expires
+	}
+	return c, err
+}
+
+// replaceMutex makes a new client the one that wants the lock. It has used the lock once.
+func (f *failover) replaceMutex(ctx context.Context, name string, ttl time.Duration, options ...client.Option) error {
+	c, err := f.connect(ctx, options...)
+	if err != nil {
+		return err
+	}
+	session, err := c.NewSession(ctx, ttl)
+	if err != nil {
+		return err
+	}
+	f.mutex = session.Mutex(name)
+	return acquireAndRelease(ctx, f.mutex)
+}
+
+func newCaller(ctx context.Context, f *failover) error {
+	return f.replaceMutex(ctx, rand.Text(), sessionTTL)
+}
+
+// queueWaiter leaves the lock held, with a waiter whose renewals are too rare to show a silence.
+func queueWaiter(ctx context.Context, f *failover) error {
+	if err := f.replaceMutex(ctx, rand.Text(), time.Minute); err != nil {
+		return err
+	}
+	waiter := f.mutex
+	if err := f.replaceMutex(ctx, waiter.Name(), sessionTTL); err != nil {
+		return err
+	}
+	if err := f.mutex.Lock(ctx); err != nil {
+		return err
+	}
+	f.served = make(chan error, 1)
+	go func() { f.served <- acquireAndRelease(ctx, waiter) }()
+	sleep(ctx, waitedBefore)
+	return nil
+}
+
+func awaitWaiter(ctx context.Context, f *failover) error {
+	if err := f.mutex.Unlock(ctx); err != nil {
+		return err
+	}
+	return f.awaitServed(ctx, 1)
+}
+
+// silencePath cuts only the caller off from the leader. Its next grant shows that its session has survived.
+func silencePath(ctx context.Context, f *failover) error {
+	path, err := NewProxy(f.leader.Client)
+	if err != nil {
+		return err
+	}
+	context.AfterFunc(ctx, path.Close)
+	defer path.Silence()
+	return f.replaceMutex(ctx, rand.Text(), shortestTTL, client.WithDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		if address == f.leader.Client {
+			address = path.Address()
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
+	}))
+}
+
+// overload offers a lock ten times the jobs that it has time for, each with a deadline on its wait and its work. It
+// returns when a job is finished and the queue has its final length.
+func overload(ctx context.Context, f *failover) error {
+	const maxWait = time.Second
+	c, err := f.connect(ctx)
+	if err != nil {
+		return err
+	}
+	name := rand.Text()
+	call := func() {
+		request, cancel := context.WithTimeout(ctx, 2*maxWait)
+		defer cancel()
+		job := func(ctx context.Context) error { sleep(ctx, jobTime); return ctx.Err() }
+		if c.Do(request, name, job, client.MaxWait(maxWait)) == nil {
+			select {
+			case f.served <- nil:
+			default: // the jobs are not counted yet
+			}
+		}
+	}
+	go func() {
+		for ; ctx.Err() == nil; sleep(ctx, jobTime/10) {
+			go call()
+		}
+	}()
+	sleep(ctx, 2*maxWait)
+	first, cancel := context.WithTimeout(ctx, failoverLimit)
+	defer cancel()
+	return f.awaitServed(first, 1)
+}
+
+func awaitJobs(ctx context.Context, f *failover) error { return f.awaitServed(ctx, measuredJobs) }
+
+func (f *failover) awaitServed(ctx context.Context, callers int) (err error) {
+	for ; callers > 0 && err == nil; callers-- {
+		select {
+		case err = <-f.served:
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
+	}
+	return err
+}
