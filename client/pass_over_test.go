@@ -90,11 +90,11 @@ func (q *queue) join(w *worker, name string) {
 			q.mutex.Lock()
 			q.served = append(q.served, name)
 			q.mutex.Unlock()
-			time.Sleep(time.Second)
+			<-time.After(time.Second)
 			return nil
 		})
 	}()
-	time.Sleep(time.Second)
+	<-time.After(time.Second)
 }
 
 // release frees the lock, and returns who has been served within a time.
@@ -104,7 +104,7 @@ func (q *queue) release(within time.Duration) []string {
 }
 
 func (q *queue) servedAfter(d time.Duration) []string {
-	time.Sleep(d)
+	<-time.After(d)
 	q.mutex.Lock()
 	defer q.mutex.Unlock()
 	return slices.Clone(q.served)
@@ -122,7 +122,7 @@ func TestCallersThatWerePassedOverQueueAgainInTheirOrder(t *testing.T) {
 			q.join(q.worker(0), "other")
 			q.join(absent, "second")
 			absent.setDown(true)
-			time.Sleep(100 * time.Millisecond)
+			<-time.After(100 * time.Millisecond)
 			require.Equal(t, []string{"other"}, q.release(100*time.Millisecond))
 			absent.setDown(false)
 			require.Equal(t, []string{"other", "first", "second"}, q.servedAfter(5*time.Second))
@@ -136,17 +136,17 @@ func TestACallerIsPassedOverOnlyOnce(t *testing.T) {
 		flaky := q.worker(0)
 		q.join(flaky, "flaky")
 		flaky.setDown(true)
-		time.Sleep(100 * time.Millisecond)
+		<-time.After(100 * time.Millisecond)
 		require.Empty(t, q.release(0))
 		var err error
 		q.held, err = q.operator.Locks().Lock(t.Context(), "a")
 		require.NoError(t, err)
 
 		flaky.setDown(false)
-		time.Sleep(time.Second)
+		<-time.After(time.Second)
 		q.join(q.worker(0), "later")
 		flaky.setDown(true)
-		time.Sleep(100 * time.Millisecond)
+		<-time.After(100 * time.Millisecond)
 		require.Empty(t, q.release(time.Second))
 		flaky.setDown(false)
 		require.Equal(t, []string{"flaky", "later"}, q.servedAfter(5*time.Second))
@@ -160,9 +160,9 @@ func TestALimitedWaitThatWasPassedOverKeepsItsLimit(t *testing.T) {
 		session, err := absent.NewSession(t.Context(), time.Minute)
 		require.NoError(t, err)
 		go func() { ended <- session.Mutex("a").LockWithin(t.Context(), 5*time.Second) }()
-		time.Sleep(time.Second)
+		<-time.After(time.Second)
 		absent.setDown(true)
-		time.Sleep(time.Second)
+		<-time.After(time.Second)
 		q.release(0)
 		_, err = q.operator.Locks().Lock(t.Context(), "a")
 		require.NoError(t, err)
@@ -182,7 +182,7 @@ func TestTheLossOfARelayingMemberCostsNoPlace(t *testing.T) {
 			q.join(q.worker(q.follower), "relayed")
 			q.join(q.worker(0), "later")
 			lose(q)
-			time.Sleep(time.Second)
+			<-time.After(time.Second)
 			require.Empty(t, q.release(100*time.Millisecond), name)
 			shown, err := q.operator.Show(t.Context(), server.Show{Name: "a", Limit: 10})
 			require.NoError(t, err)

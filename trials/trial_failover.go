@@ -32,7 +32,8 @@ var (
 
 	// These count until a caller is served: see trial_failover_callers.go.
 	silent         = LeaderFailure{"silence", maxSilentStall, newCaller, suspend, awaitGrant, resume}
-	silentAtWaiter = LeaderFailure{"silence, waiter", maxSilentStall + waitedBefore/4, queueWaiter, suspend, awaitWaiter, resume}
+	silentAtWaiter = LeaderFailure{"silence, waiter", maxSilentStall + waitedBefore/4, queueWaiter, suspend, awaitHandOver, resume}
+	deadWaiter     = LeaderFailure{"a dead waiter", 500 * time.Millisecond, killWaiter, nil, awaitHandOver, nil}
 	silentPath     = LeaderFailure{"a silent path", maxSilentStall, silencePath, nil, awaitGrant, nil}
 	overloaded     = LeaderFailure{"overload", measuredJobs * jobTime * 10 / 8, overload, nil, awaitJobs, nil}
 )
@@ -42,7 +43,7 @@ const maxStallRecovery = time.Second
 
 // LeaderFailures returns all failures that Failover measures.
 func LeaderFailures() []LeaderFailure {
-	return []LeaderFailure{killed, terminated, suspended, stalled, silent, silentAtWaiter, silentPath, overloaded}
+	return []LeaderFailure{killed, terminated, suspended, stalled, silent, silentAtWaiter, deadWaiter, silentPath, overloaded}
 }
 
 // failover is a cluster whose leader has failed, and a client that wants a lock.

@@ -65,7 +65,39 @@ func queueWaiter(ctx context.Context, f *failover) error {
 	return nil
 }
 
-func awaitWaiter(ctx context.Context, f *failover) error {
+// killWaiter leaves the lock held, with two waiters. The first has lost its connections for good, as a killed process has.
+func killWaiter(ctx context.Context, f *failover) error {
+	life, kill := context.WithCancel(ctx)
+	defer kill()
+	mortal := client.WithDialer(func(_ context.Context, address string) (net.Conn, error) {
+		connection, err := new(net.Dialer).DialContext(life, "tcp", address)
+		if err == nil {
+			context.AfterFunc(life, func() { _ = connection.Close() })
+		}
+		return connection, err
+	})
+	name := rand.Text()
+	var mutexes []*client.Mutex
+	for _, options := range [][]client.Option{{mortal}, nil, nil} {
+		if err := f.replaceMutex(ctx, name, sessionTTL, options...); err != nil {
+			return err
+		}
+		mutexes = append(mutexes, f.mutex)
+	}
+	if err := f.mutex.Lock(ctx); err != nil {
+		return err
+	}
+	go func() { _ = mutexes[0].Lock(ctx) }() // it fails when ctx ends
+	sleep(ctx, jobTime)
+	f.served = make(chan error, 1)
+	go func() { f.served <- acquireAndRelease(ctx, mutexes[1]) }()
+	kill()
+	sleep(ctx, jobTime)
+	return nil
+}
+
+// awaitHandOver releases the lock, and waits until the waiter has had it.
+func awaitHandOver(ctx context.Context, f *failover) error {
 	if err := f.mutex.Unlock(ctx); err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-"""What 1,000 idle waiting processes cost the servers: python3 idle_waiters.py LOCKD TTL
+"""What 1,000 processes that have waited for a minute cost the servers: python3 idle_waiters.py LOCKD TTL
 
 A client with its own connections stands for each process. The three members run in one process of `lockd dev`.
 It needs Linux, and the Python client on PYTHONPATH.
@@ -13,7 +13,7 @@ import sys
 
 import lockd
 
-WAITERS, SECONDS = 1000, 30
+WAITERS, WAITED, SECONDS = 1000, 60, 30
 
 
 def cpu_seconds(pid: int) -> float:
@@ -28,7 +28,7 @@ async def measure(servers: int, urls: list[str], ttl: float) -> None:
     for _ in range(WAITERS):
         waiters.append(asyncio.create_task(lockd.Client(urls).lock("idle", ttl=ttl).acquire_async()))
         await asyncio.sleep(0.005)
-    await asyncio.sleep(5)
+    await asyncio.sleep(WAITED)
     before = cpu_seconds(servers)
     await asyncio.sleep(SECONDS)
     used = cpu_seconds(servers) - before

@@ -27,6 +27,7 @@ func TestBadDaysCostCallersLittle(t *testing.T) {
 	}{
 		"rolling restart":                        {rollingRestart, 100 * milli},
 		"the leader is killed":                   {leaderKilled, 150 * milli},
+		"a waiter is killed":                     {waiterKilled, 500 * milli},
 		"silent path, TTL of 3 s":                {silentPath(3 * second), 1500 * milli},
 		"silent path, TTL of 10 s":               {silentPath(10 * second), 1500 * milli},
 		"silent leader, a free lock":             {silentLeaderAndFreeLock, 1500 * milli},
@@ -85,6 +86,22 @@ func leaderKilled(t *testing.T, c *Cluster) time.Duration {
 	locks, leader, began := connected(t, c), c.members.Leader(), time.Now()
 	c.members.Crash(leader, false)
 	timeToLock(t, locks, "free")
+	return time.Since(began)
+}
+
+// waiterKilled returns for how long the lock idles. The TTL of the dead is an hour.
+func waiterKilled(t *testing.T, c *Cluster) time.Duration {
+	lock, dead, living, served := hold(t, c.Client(), "taken"), c.Client(), connected(t, c), make(chan error)
+	go func() { _ = dead.Do(t.Context(), "taken", noWork, client.TTL(time.Hour)) }() // it ends with the test
+	<-time.After(time.Second)
+	go func() { served <- living.Do(t.Context(), "taken", noWork) }()
+	<-time.After(time.Second)
+	c.Cut(dead)
+	defer c.Reconnect(dead)
+	<-time.After(jobTime)
+	began := time.Now()
+	require.NoError(t, lock.Unlock(t.Context()))
+	require.NoError(t, <-served)
 	return time.Since(began)
 }
 

@@ -126,6 +126,7 @@ const TONES = new Map([
   ["expired", "warning"],
   ["timed_out", "warning"],
   ["session_ended", "warning"],
+  ["passed_over", "warning"],
   ["revoked", "danger"],
   ["forced", "danger"],
   ["lease_over", "danger"],
