@@ -164,7 +164,7 @@ func clientMessage(err error) string {
 func (s *Server) withdraw(w lockfsm.Withdraw) { s.ownCommands = append(s.ownCommands, w) }
 
 func (s *Server) proposeOwnCommands() {
-	for len(s.ownCommands) > 0 && s.propose(s.ownCommands[0], proposal{}) == nil {
+	for len(s.ownCommands) > 0 && (s.isStaleMark(s.ownCommands[0]) || s.propose(s.ownCommands[0], proposal{}) == nil) {
 		s.ownCommands = s.ownCommands[1:]
 	}
 }

@@ -58,6 +58,12 @@ func (s *Server) notePresent(c *call) {
 	}
 }
 
+// isStaleMark reports whether a command would mark a client that has come back since its hang-up.
+func (s *Server) isStaleMark(command lockfsm.Command) bool {
+	change, isPresence := command.(lockfsm.Presence)
+	return isPresence && change.Away && s.calls.byClient[client{change.Identity, change.Client}] > 0
+}
+
 // setPresence proposes a change with the next Drain, but only once for calls that arrive together.
 func (s *Server) setPresence(of client, away bool) {
 	change := lockfsm.Presence{Identity: of.identity, Client: of.id, Away: away}

@@ -22,7 +22,7 @@ func (c *cluster) queueTickets() (poll HoldBatch, call CallID) {
 	return poll, call
 }
 
-func (c *cluster) hangUp(in Input) {
+func (c *cluster) deliver(in Input) {
 	c.leader().server.Step(c.now, in)
 	c.pass(electionTimeout / 2)
 }
@@ -35,7 +35,7 @@ func TestAllTicketsOfAClientThatHasHungUpArePassedOver(t *testing.T) {
 	poll, call := c.queueTickets()
 	next := BatchItem{Hold: Hold{Name: "a"}}
 	c.pursue(&next)
-	c.hangUp(Hangup{ID: call})
+	c.deliver(Hangup{ID: call})
 	c.depose()
 
 	c.ask(c.leader(), Unhold{holder.Ticket})
@@ -48,7 +48,7 @@ func TestAClientThatComesBackIsNoLongerAway(t *testing.T) {
 	c := newCluster(t, 3)
 	c.holder("a")
 	poll, call := c.queueTickets()
-	c.hangUp(Hangup{ID: call})
+	c.deliver(Hangup{ID: call})
 	require.True(t, c.isAway())
 	c.send(c.leader(), poll)
 	c.pass(electionTimeout / 2)
@@ -64,15 +64,18 @@ func TestOnlyTheHangupOfAClientsLastCallMarksIt(t *testing.T) {
 	earlier := c.send(c.leader(), acquire)
 	c.settle()
 	c.leader().server.Step(c.now, Call{ID: 1 << 40, Request: acquire}) // it is not in the log yet
-	c.hangUp(Hangup{ID: earlier})
+	c.deliver(Hangup{ID: earlier})
 	require.False(t, c.isAway())
-	c.hangUp(Hangup{ID: 1 << 40})
+	c.leader().server.Step(c.now, Hangup{ID: 1 << 40}) // its mark is not in the log yet
+	c.deliver(Call{ID: 1 << 41, Request: acquire})
+	require.False(t, c.isAway())
+	c.deliver(Hangup{ID: 1 << 41})
 	require.True(t, c.isAway())
 }
 
 func TestNobodyIsMarkedWhoHasNotHungUp(t *testing.T) {
 	for name, end := range map[string]func(*cluster, CallID){
-		"the relay is lost":    func(c *cluster, call CallID) { c.hangUp(operation.RelayLost{Call: uint64(call)}) },
+		"the relay is lost":    func(c *cluster, call CallID) { c.deliver(operation.RelayLost{Call: uint64(call)}) },
 		"the leader changes":   func(c *cluster, _ CallID) { c.depose() },
 		"the poll has expired": func(c *cluster, call CallID) { c.until(func() bool { return c.answers[call] != nil }) },
 	} {
@@ -91,7 +94,7 @@ func TestWaitersKeepTheirPlacesUntilTheVersionIsInForce(t *testing.T) {
 	c.pass(2 * electionTimeout)
 	holder := c.holder("a")
 	poll, call := c.queueTickets()
-	c.hangUp(Hangup{ID: call})
+	c.deliver(Hangup{ID: call})
 	c.ask(c.leader(), Unhold{holder.Ticket})
 	require.Equal(t, poll.Items[0].Ticket, c.holderOf("a"))
 }

@@ -65,7 +65,7 @@ func queueWaiter(ctx context.Context, f *failover) error {
 	return nil
 }
 
-// killWaiter leaves the lock held, with two waiters. The first has lost its connections for good, as a killed process has.
+// killWaiter leaves the lock held, with two waiters. The first has lost its connections, as a killed process has.
 func killWaiter(ctx context.Context, f *failover) error {
 	life, kill := context.WithCancel(ctx)
 	defer kill()

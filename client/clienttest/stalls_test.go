@@ -92,7 +92,7 @@ func leaderKilled(t *testing.T, c *Cluster) time.Duration {
 // waiterKilled returns for how long the lock idles. The TTL of the dead is an hour.
 func waiterKilled(t *testing.T, c *Cluster) time.Duration {
 	lock, dead, living, served := hold(t, c.Client(), "taken"), c.Client(), connected(t, c), make(chan error)
-	go func() { _ = dead.Do(t.Context(), "taken", noWork, client.TTL(time.Hour)) }() // it ends with the test
+	go func() { _ = dead.Locks(client.TTL(time.Hour)).Do(t.Context(), "taken", noWork) }() // it ends with the test
 	<-time.After(time.Second)
 	go func() { served <- living.Do(t.Context(), "taken", noWork) }()
 	<-time.After(time.Second)
