@@ -20,7 +20,7 @@ Message = dict[str, Any]
 class Driver:
     """Uses the blocking methods, and a thread for each caller. Nothing else runs on its event loop."""
 
-    knows: tuple[str, ...] = ("seats", "shared", "names", "callers")
+    knows: tuple[str, ...] = ("seats", "shared", "names", "callers", "stalls")
 
     def __init__(self) -> None:
         self.client = lockd.Client()

@@ -37,13 +37,19 @@ def outcome(bench, ticket):
 
 @pytest.mark.parametrize(
     ("wait", "round_trip", "expected"),
-    [(1, 0, {"waitMs": 990}), (1, 0.02, {"waitMs": 910}), (1, 0.2, {"waitMs": 600}), (0, 0, {}), (86401, 0, {})],
+    [(1, 0, {"waitMs": 990}), (1, 0.02, {"waitMs": 910}), (0.5, 0.2, {"waitMs": 225}), (0, 0, {}), (86401, 0, {})],
     ids=str,
 )
 def test_the_servers_are_asked_to_end_a_wait_before_its_limit(bench, wait, round_trip, expected):
     bench.acquire(wait=wait)
     assert hints(answer_after(bench, round_trip)) == [{}]
     assert hints(bench.call()) == [expected]
+
+
+def test_a_wait_at_a_far_member_ends_little_more_than_a_round_trip_early(bench):
+    bench.acquire(wait=2.15)
+    answer_after(bench, 0.15)
+    assert hints(bench.call()) == [{"waitMs": 1740}]
 
 
 def test_one_slow_call_does_not_widen_the_margin(bench):
@@ -83,6 +89,7 @@ def test_an_older_cluster_at_the_address_is_asked_again_without_hints(bench, ref
 
 
 def test_hints_fit_into_a_full_call(bench):
+    bench.version = {"clusterVersion": 11}
     for _ in range(256):
         bench.acquire(wait=86400, value="v" * 180)
     assert all(len(call.body) <= 65536 for call in bench.settle())
@@ -110,6 +117,7 @@ def test_the_next_waiter_is_in_the_waiting_call_before_the_servers_end_the_first
     answer_after(bench, 0.02)
     answer_after(bench, 0.02, "WAITING", nextMs=3000)
     bench.call()
+    bench.next_call()  # a probe
     call = bench.next_call()
     assert waits(call) and {item["ticket"] for item in items(call)} == {first.id, second.id}
     assert bench.now == pytest.approx(0.91)

@@ -65,7 +65,8 @@ def test_the_callers_after_one_that_loses_its_place_queue_again(bench):
     tickets = [bench.acquire() for _ in range(4)]
     bench.serve(taken)
     before = [ticket.id for ticket in tickets]
-    bench.answer(bench.next_call(), "LOST", "WAITING", "WAITING")
+    bench.now = 3.333
+    bench.answer(bench.calls()[0], "LOST", "WAITING", "WAITING")
     served = bench.serve(taken)
     assert cancelled(served) == set(before[2:]) and tickets[0].id == before[0]
     assert [item["ticket"] for item in served[-3:]] == [ticket.id for ticket in tickets[1:]]
@@ -85,7 +86,8 @@ def test_a_grant_that_shows_an_earlier_caller_to_have_lost_its_place_is_given_ba
     later = bench.acquire()
     bench.serve(taken)
     early = later.id
-    bench.answer(bench.next_call(), "HELD")
+    bench.now = 3.333
+    bench.answer(bench.calls()[0], "HELD")
     assert cancelled(bench.serve(taken)) == {early} and not later.accepted
 
 
@@ -268,10 +270,18 @@ def test_waiters_queue_again_in_their_order_when_their_loop_runs(bench, sign):
     assert list(dict.fromkeys(asked)) == [ticket.id for ticket in expected] and other.place.is_queued
 
 
-def test_a_limit_goes_on_while_a_loop_stands_still(bench):
-    tickets = stand_still(bench, wait=30)
-    assert bench.next_calls() == [] and all(type(ticket.error) is lockd.Busy for ticket in tickets)
-    assert bench.now == 30
+@pytest.mark.parametrize(("resumed", "limit"), [(20, 30), (50, 51)])
+def test_a_limit_goes_on_while_a_loop_stands_still_but_leaves_time_to_ask_again(bench, resumed, limit):
+    first, _, other = stand_still(bench, wait=30)
+    bench.now = resumed
+    bench.calls()
+    bench.scheduler.resume(first, bench.now)
+    bench.serve(lambda item: {} if item.get("name") == "b" else taken(item))
+    assert other.accepted
+    while not first.error:
+        bench.now = bench.scheduler.wake_at()
+        bench.calls()
+    assert (type(first.error), bench.now) == (lockd.Busy, limit)
 
 
 def test_a_caller_that_resumes_late_is_woken_for_the_grant_that_has_come_meanwhile(bench):

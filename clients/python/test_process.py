@@ -142,6 +142,20 @@ def test_an_exit_releases_spares_and_what_is_pending_but_nothing_that_is_held(me
     assert output == "" and list(member.events.queue).count("RELEASE") == 3
 
 
+def test_waiters_keep_their_places_until_the_last_exit_handler_has_run(client, name):
+    source = f"""
+        import atexit, threading
+        atexit.register(lambda: print(client.holder({name!r}).waiters))
+        import lockd
+        client = lockd.Client()
+        threading.Thread(target=client.lock({name!r}, ttl=600).acquire, daemon=True).start()
+        while not client.holder({name!r}).waiters: pass
+    """
+    with client.lock(name):
+        assert run_program(source, prelude="") == "1\n"
+        assert client.holder(name).waiters == 0
+
+
 def test_a_child_of_multiprocessing_cleans_up_although_it_skips_atexit(client, name):
     output = run_program(
         f"""

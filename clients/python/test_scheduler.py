@@ -120,7 +120,7 @@ def test_a_new_waiter_joins_the_waiting_call(bench):
 
 def test_a_grant_in_a_replaced_call_counts_from_when_that_call_was_sent(bench):
     ticket, old = bench.enqueue("a")
-    bench.now = 0.5
+    bench.now = 0.3
     _, new = bench.enqueue("b")
     bench.answer(old, "HELD")
     assert ticket.accepted and ticket.deadline == 10
@@ -153,6 +153,7 @@ def test_a_ticket_that_arrives_after_its_caller_has_left_is_released(bench):
 
 def test_giving_up_delays_the_caller_by_a_second_at_most(bench):
     ticket, _ = bench.enqueue(wait=2)
+    bench.next_call()  # a probe
     bench.next_call()
     assert (bench.now, ticket.caller.woken) == (2, False)
     bench.now = 3
@@ -367,7 +368,7 @@ def test_one_probe_finds_a_silent_member_for_all_waiters(bench, status):
         bench.acquire(str(number), ttl=600)
     bench.serve(taken)
     probe = bench.next_call()
-    assert (bench.now, probe.deadline, len(items(probe)), waits(probe)) == (3.5, 4.5, 1, False)
+    assert (bench.now, probe.deadline, len(items(probe)), waits(probe)) == (0.4, 1.4, 1, False)
     assert bench.calls() == [] and bench.scheduler.wake_at() > probe.deadline
     bench.respond(probe, status)
     assert [host(call) for call in bench.calls() for _ in items(call)] == ["m1"] * 300
@@ -377,11 +378,35 @@ def test_a_probe_leaves_the_waiting_call_alone_and_its_news_counts(bench):
     ticket, _ = bench.enqueue(ttl=600)
     bench.answer(bench.next_call(), "WAITING")
     bench.answer(bench.next_call(), "HELD")
-    assert bench.now == 7 and ticket.accepted
+    assert bench.now == 0.8 and ticket.accepted
 
 
-def test_the_default_ttl_needs_no_probe(bench):
+@pytest.mark.parametrize(("age", "silence"), [(1, 0.4), (8, 2), (60, 3.5)])
+def test_probes_follow_the_age_of_the_youngest_wait(bench, age, silence):
+    bench.enqueue("old", ttl=600)
+    bench.now = 100
+    bench.acquire("young", ttl=600)
+    bench.serve(taken)
+    probe = bench.next_call()
+    bench.now = 100 + age
+    bench.answer(probe, "WAITING")
+    assert not waits(bench.next_call()) and bench.now == 100 + age + silence
+
+
+def test_a_new_waiter_brings_the_next_probe_forward(bench):
+    bench.enqueue("old", ttl=600)
+    bench.now = 100
+    bench.serve(taken)
+    bench.acquire("young", ttl=600)
+    bench.serve(taken)
+    assert not waits(bench.next_call()) and bench.now == 100.4
+
+
+def test_an_old_wait_at_the_default_ttl_needs_no_probe(bench):
     _, call = bench.enqueue()
+    bench.now = 14
+    bench.answer(call, "WAITING")
+    call = bench.call()
     for _ in range(3):
         bench.now += 3.4
         assert bench.calls() == []

@@ -23,6 +23,7 @@ from lockd._settings import Settings, parse_addresses
 from lockd.testing import dev_cluster
 
 HANG = 60  # seconds after which a wait counts as a failure
+PRELUDE = f"import asyncio, gc, os, signal, sys, threading, time, lockd\nHANG = {HANG}\n"
 
 
 class Recorder(Caller):
@@ -249,9 +250,8 @@ class FollowPost(urllib.request.HTTPRedirectHandler):
         return self.parent.open(headers["Location"], request.data, HANG)
 
 
-def run_program(source, **variables):
+def run_program(source, prelude=PRELUDE, **variables):
     """Runs Python code that must succeed, and returns what it has printed."""
-    prelude = f"import asyncio, gc, os, signal, sys, threading, time, lockd\nHANG = {HANG}\n"
     done = subprocess.run(
         [sys.executable, "-c", prelude + textwrap.dedent(source)],
         env={**os.environ, "PYTHONPATH": str(pathlib.Path(lockd.__file__).parents[1]), **variables},

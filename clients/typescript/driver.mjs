@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 const lockd = await import("./dist/index.mjs").catch((cause) => {
   throw new Error("compile the client first: clients/build npm", { cause });
 });
-const knows = ["seats", "shared", "names", "callers", "cancel", "loop"];
+const knows = ["seats", "shared", "names", "callers", "cancel", "loop", "stalls"];
 const client = new lockd.Client();
 const callers = []; // an AbortController for each
 const outcomes = [];

@@ -59,8 +59,6 @@ class Claim(Caller):
         """
         self._answered_at = now()
         if error := self.ticket.error:
-            if self.ticket.was_withdrawn:
-                self.leave()  # tells the scheduler that the loop runs again
             self.ticket.left, self._block = True, None
             raise self._label(error)
         if self._answered_at >= self.ticket.deadline or not self.ticket.take():

@@ -90,6 +90,9 @@ class Reactor:
             drained = new_lock(locked=True)
             self._post(functools.partial(self._drain, drained.release))
             drained.acquire(timeout=MAX_DRAIN_TIME)
+        self.flush_log()
+
+    def flush_log(self) -> None:
         self._log.flush(timeout=1)
 
     def close_in_child(self) -> None:
@@ -222,6 +225,18 @@ def _after_fork() -> None:
         _reactors.popitem()[1].close_in_child()
 
 
-atexit.register(lambda: current_reactor().drain())
+class _DrainAtExit:
+    """Drains after the last handler of atexit, which may be waiting for callers that must keep their places.
+
+    The handlers that were registered before this module's run after it. But atexit drops its handlers' arguments only
+    when all have run, and before other threads are stopped.
+    """
+
+    def __del__(self) -> None:
+        if reactor := _reactors.get(os.getpid()):
+            reactor.drain()
+
+
+atexit.register(lambda _: current_reactor().flush_log(), _DrainAtExit())  # before `logging` closes its handlers
 if sys.platform != "win32":
     os.register_at_fork(after_in_child=_after_fork)

@@ -33,6 +33,15 @@ describe("limited waits", () => {
     assert.deepEqual(without, Array(4).fill(undefined));
   });
 
+  test("a wait at a far member ends little more than a round trip early", () => {
+    const simulation = new Simulation(current);
+    simulation.acquire("a", { waitMs: 2150 });
+    const call = simulation.one();
+    simulation.pass(150);
+    simulation.decide(call);
+    assert.equal(simulation.one().tickets[0].waitMs, 1740);
+  });
+
   test("only a set sends its limit again when it is queued", () => {
     for (const [names, waitMs] of new Map().set(undefined, undefined).set(["a", "b"], 970)) {
       const simulation = new Simulation(current);
@@ -45,7 +54,8 @@ describe("limited waits", () => {
     const simulation = new Simulation(current);
     simulation.decide(firstAsk(simulation, { waitMs: 1000 }), taken);
     const call = simulation.one();
-    simulation.pass(930);
+    simulation.next(); // a probe
+    simulation.pass(530);
     simulation.answer(call, { state: "BUSY", ticket: "1" });
     assert.deepEqual(simulation.serve()[0].tickets, [{ action: "RELEASE", ticket: "1" }]);
     assert.deepEqual([codeAfter(simulation, 1, 49), codeAfter(simulation, 1, 1)], [undefined, "busy"]);
@@ -56,6 +66,7 @@ describe("limited waits", () => {
     for (const waitMs of [1000, 2000]) simulation.acquire("a", { waitMs });
     for (const _ of range(2)) simulation.decide(simulation.one(), taken);
     assert.equal(simulation.one().tickets.length, 1);
+    simulation.next(); // a probe
     const call = simulation.next();
     assert.deepEqual([call.at, call.wait, call.tickets.map(({ ticket }) => ticket)], [990, true, ["2", "1"]]);
     simulation.answer(call, held("2"), { state: "BUSY", ticket: "1" });

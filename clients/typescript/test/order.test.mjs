@@ -99,6 +99,7 @@ describe("order", () => {
   test("a grant is given back if an earlier caller must have lost its place", () => {
     const simulation = new Simulation();
     queue(simulation, ["a", "a"]);
+    simulation.next(); // a probe
     simulation.answer(simulation.next(), held("2"));
     assert.deepEqual([itemsOf(simulation.one()), simulation.taken], [["CANCEL 2"], []]);
   });
@@ -220,15 +221,20 @@ describe("a blocked event loop", () => {
     assert.ok(simulation.isHeld(1));
   });
 
-  test("the limits of its callers go on, and they can be cancelled", () => {
-    const simulation = new Simulation();
-    block(simulation, queue(simulation, ["a", "a"], { waitMs: 15_000 }));
-    simulation.command("cancel", 2);
-    simulation.pass(4999);
-    assert.deepEqual([simulation.news(1, "ended"), simulation.news(2, "ended").problem], [undefined, undefined]);
-    simulation.pass(1);
-    simulation.command("resume");
-    assert.deepEqual([simulation.news(1, "ended").problem.code, simulation.take()], ["busy", []]);
+  test("the limits of its callers go on but leave time to ask again, and they can be cancelled", () => {
+    for (const [blockedMs, leftMs] of new Map().set(1000, 4000).set(50_000, 1000)) {
+      const simulation = new Simulation();
+      block(simulation, queue(simulation, ["a", "a", "b"], { waitMs: 15_000 }));
+      simulation.command("cancel", 2);
+      simulation.pass(blockedMs);
+      wake(simulation);
+      simulation.command("resume");
+      for (const _ of range(2)) simulation.decide(simulation.one(), (item) => (item.name === "a" ? taken(item) : null));
+      simulation.pass(leftMs - 1);
+      assert.deepEqual([simulation.news(1, "ended"), simulation.news(2, "ended").problem], [undefined, undefined]);
+      simulation.pass(1001); // its CANCEL gets no answer
+      assert.deepEqual([simulation.news(1, "ended").problem.code, simulation.taken], ["busy", [3]]);
+    }
   });
 
   test("a grant that is lost before it is taken never reaches its caller, who asks again", () => {

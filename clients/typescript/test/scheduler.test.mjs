@@ -156,8 +156,8 @@ describe("waiting", () => {
 
   test("giving up delays the caller by a second at most", () => {
     const simulation = new Simulation();
-    const [id] = queue(simulation, "a", "7", { waitMs: 500 });
-    simulation.pass(1499);
+    const [id] = queue(simulation, "a", "7", { waitMs: 300 });
+    simulation.pass(1299);
     assert.deepEqual([simulation.one().tickets[0].action, simulation.news(id, "ended")], ["CANCEL", undefined]);
     simulation.pass(1);
     assert.equal(simulation.news(id, "ended").problem.code, "busy");
@@ -298,7 +298,7 @@ describe("members", () => {
     simulation.answer(simulation.next(), waiting("7", 15_000));
     assert.ok(simulation.one().wait);
     simulation.reply(left, down);
-    simulation.pass(1000);
+    simulation.pass(300);
     assert.deepEqual(simulation.calls, []);
   });
 
@@ -315,7 +315,7 @@ describe("members", () => {
     assert.ok(simulation.isHeld(id));
   });
 
-  test("a lone waiter leaves a silent member within five seconds, whatever its TTL", () => {
+  test("a lone waiter leaves a silent member within 1.5 s at first, whatever its TTL", () => {
     const simulation = new Simulation();
     simulation.acquire("a", { ttlMs: 3_600_000 });
     simulation.answer(simulation.one(), waiting("7"));
@@ -324,7 +324,7 @@ describe("members", () => {
     assert.deepEqual([probe.wait, ticketsOf(probe), probe.member.index], [undefined, ["7"], 0]);
     simulation.timeOut(probe);
     const { member, at } = simulation.next();
-    assert.deepEqual([member.index, at], [1, 4600]);
+    assert.deepEqual([member.index, at], [1, 1500]);
   });
 
   /** Returns the probes of 14 s in which 100 callers wait for as many names. Waiting calls return as the servers do. */
@@ -348,14 +348,30 @@ describe("members", () => {
     return calls.slice(calls.findIndex(({ wait }) => wait)).filter(({ wait }) => !wait);
   }
 
-  test("probes cost one small call for all waiters, and none at the default TTL", () => {
-    assert.deepEqual(probesFor(60_000).map(ticketsOf), [["1"], ["1"], ["1"]]);
-    assert.deepEqual(probesFor(10_000), []);
+  test("probes cost one small call for all waiters", () => {
+    assert.deepEqual(probesFor(60_000).map(ticketsOf), Array(13).fill(["1"]));
+  });
+
+  test("probes follow the age of the youngest wait", () => {
+    for (const [ageMs, silenceMs] of new Map().set(1000, 400).set(8000, 2000).set(60_000, 3500)) {
+      const simulation = new Simulation();
+      const [, old] = queue(simulation, "old", "7", { waitMs: 1e6 });
+      simulation.clock.at = 100_000;
+      simulation.answer(old, waiting("7"));
+      simulation.one();
+      simulation.pass(400);
+      queue(simulation, "young", "8", { waitMs: 1e6 });
+      const probe = simulation.next();
+      assert.deepEqual([probe.wait, probe.at], [undefined, 100_800]);
+      simulation.clock.at = 100_400 + ageMs;
+      simulation.answer(probe, waiting(probe.tickets[0].ticket));
+      assert.equal(simulation.next().at, 100_400 + ageMs + silenceMs);
+    }
   });
 
   test("a far member is not left for its slow answers to probes", () => {
     const members = probesFor(60_000, 1500).map(({ member }) => member.index);
-    assert.deepEqual(members, [1, 1]);
+    assert.deepEqual(new Set(members), new Set([1]));
   });
 
   test("the news of a probe counts", () => {

@@ -84,7 +84,7 @@ class Scheduler:
         """Fails all callers after a crash. It relies on as little state as it can, and is the last call."""
         for ticket in self._context.tickets:
             if ticket.caller_waits or ticket.take_back():
-                ticket.was_withdrawn, ticket.error = ticket.phase == "withdrawn", Unavailable(why)
+                ticket.error = Unavailable(why)
             if ticket.phase == "holding":
                 ticket.report_loss(why)
             else:

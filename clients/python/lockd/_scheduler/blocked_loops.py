@@ -2,7 +2,7 @@
 
 The background thread renews a grant while it is offered. If the grant is not taken within a TTL or 45 s, whichever is
 shorter, all places and untaken grants of that loop are given back. When one of its callers runs again, they all queue
-anew in their order, and see no error unless their limits have passed.
+anew in their order. Even one whose limit has passed gets the time to ask: its lock may be free.
 """
 
 import logging
@@ -30,7 +30,7 @@ def _withdraw(context: Context, ticket: Ticket) -> None:
     context.blocked_loops.add(ticket.caller.loop)
     order.suspend(context, ticket, "withdraw")
     ticket.outage.since, ticket.outage.limit = math.inf, ""
-    context.expiries.set(ticket, ticket.wait.limit_at)
+    context.expiries.cancel(ticket)
     context.sends.set(ticket, context.now + ticket.request.patience)
 
 
@@ -38,7 +38,7 @@ def resume(context: Context, loop: int) -> None:
     if loop in context.blocked_loops:
         context.blocked_loops.remove(loop)
         for ticket in [each for each in context.tickets if each.phase == "withdrawn" and each.caller.loop == loop]:
-            if context.now < ticket.wait.limit_at:
-                ticket.move("resume")
-                context.sends.cancel(ticket)
-                order.join(context, ticket)
+            ticket.move("resume")
+            ticket.wait.limit_at = max(ticket.wait.limit_at, context.now + context.members.timeout)
+            context.sends.cancel(ticket)
+            order.join(context, ticket)

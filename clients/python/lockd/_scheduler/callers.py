@@ -15,7 +15,7 @@ from .ticket import Ticket
 
 def give_up(context: Context, ticket: Ticket, error: Error) -> None:
     """Ends a wait. The caller is woken when its ID has been released, or that takes too long."""
-    ticket.was_withdrawn, ticket.error = ticket.phase == "withdrawn", error
+    ticket.error = error
     ticket.listeners.append(ticket.caller.wake)
     order.leave(context, ticket)
     releases.start(context, ticket, "give up")
@@ -29,6 +29,7 @@ def report_loss(context: Context, ticket: Ticket, why: str) -> None:
 
 
 def release(context: Context, ticket: Ticket) -> None:
+    was_withdrawn = ticket.phase == "withdrawn"
     if ticket.caller_waits or ticket.take_back():
         give_up(context, ticket, _interrupted(ticket, "it was released"))
     elif ticket.phase in ("holding", "lost"):
@@ -37,7 +38,7 @@ def release(context: Context, ticket: Ticket) -> None:
         releases.start(context, ticket)
     elif ticket.phase != "ending" or ticket.overdue:
         ticket.notify()
-    if ticket.was_withdrawn and not ticket.caller.is_gone():
+    if was_withdrawn and not ticket.caller.is_gone():
         blocked_loops.resume(context, ticket.caller.loop)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import random
 from collections import OrderedDict
 from collections.abc import Iterator
 from typing import Literal, get_args
@@ -36,7 +37,7 @@ class HoldCall(Call):
         super().__init__(member, path, body, now, timeout)
         self.lane = lane
         self.batch = batch
-        self.has_hints = any(hints.values())
+        self.hints_version = 0  # the cluster version for which its hints were made; 0 if it has none
         self.replaced = False
         self.items = [items.Sent(ticket, ticket.id, ticket.phase) for ticket in hints]
 
@@ -49,6 +50,7 @@ class Dispatcher:
     def __init__(self, members: Members, lines: Lines) -> None:
         self.version = 0  # of the cluster, by the latest response
         self.in_flight: dict[Lane, list[HoldCall]] = {lane: [] for lane in get_args(Lane)}
+        self._client = random.SystemRandom().randrange(1, 2**63)  # a forked child has a dispatcher of its own
         self._members = members
         self._lines = lines
         self._ready: dict[Lane, OrderedDict[Ticket, None]] = {lane: OrderedDict() for lane in BATCH_SLOTS}
@@ -209,12 +211,19 @@ class Dispatcher:
         if batch and not urgent and self.version >= items.HINTS_VERSION:
             hints = {ticket: "" if ticket.token else self._hints(ticket, now) for ticket in tickets}
         call = HoldCall(member, lane, hints, batch, now, timeout)
+        call.hints_version = self.version if any(hints.values()) else 0
         self.in_flight[lane].append(call)
         return call
 
     def _hints(self, ticket: Ticket, now: float) -> str:
         wait = early_ends.limit_wait(ticket, now, self._members)
-        return items.encode_hints(wait, yields=self._lines.of(ticket).first(ticket) is not ticket)
+        client = self._client if self.may_be_passed_over(ticket) else 0
+        return items.encode_hints(wait, yields=self._lines.of(ticket).first(ticket) is not ticket, client=client)
+
+    def may_be_passed_over(self, ticket: Ticket) -> bool:
+        """Returns whether the servers are asked to drop the waiter if this client has hung up when its turn comes."""
+        may_queue = ticket.id != NO_ID and ticket.request.wait != 0
+        return may_queue and self.version >= items.CLIENT_VERSION and not ticket.wait.was_lost
 
 
 def has_shape(ticket: Ticket) -> bool:

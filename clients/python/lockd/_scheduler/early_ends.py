@@ -1,7 +1,7 @@
 """For an overloaded lock whose callers have limits: the first in its queue is always about to give up.
 
 If it gave up by its own timer, its grant would be on the way, and the lock would serve almost nobody. So the servers
-end the wait a few round trips earlier. The caller still gets Busy only at its limit.
+end the wait earlier, by a round trip and a small reserve. The caller still gets Busy only at its limit.
 """
 
 import math
@@ -15,6 +15,7 @@ def limit_wait(ticket: Ticket, now: float, members: Members) -> float:
     if not ticket.request.wait or ticket.id == NO_ID or (ticket.place.is_queued and not ticket.request.names):
         return math.inf
     left, round_trip = ticket.wait.limit_at - now, members.round_trip
-    wait = left - min(3 * round_trip + 0.01, left / 4)
+    reserve = min(2 * round_trip, left / 20) + 0.01  # for delays
+    wait = left - min(round_trip + reserve, left / 4)
     ticket.place.lapses_at = min(ticket.place.lapses_at, now + wait - round_trip)
     return wait

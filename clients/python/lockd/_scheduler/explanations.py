@@ -21,8 +21,6 @@ def explain_timeout(context: Context, ticket: Ticket) -> Error:
     is_taken = ticket.wait.was_busy or first.wait.was_busy or _is_held_here(context, ticket)
     if is_taken and ticket.request.wait != 0 and not context.members.all_failed(first.outage.failures):
         return busy(ticket)
-    if ticket.phase == "withdrawn":
-        return Unavailable(f"the wait for {title} has ended while its caller's thread or event loop stood still")
     return Unavailable(f"no lockd server answers: {context.members.problems(first.outage.failures)}")
 
 

@@ -13,9 +13,10 @@ from .ticket import NO_ID, Phase, Ticket
 
 MAX_ITEMS = 256
 MAX_ITEM_BYTES = 64 * 1024 - 64  # of all items and their commas; the rest is for the envelope
-MAX_HINT_BYTES = 32  # that `encode_hints` adds to an item
+MAX_HINT_BYTES = 63  # that `encode_hints` adds to an item
 MAX_SERVER_WAIT_MS = 86_400_000
 HINTS_VERSION = 10  # the cluster version that has `waitMs` and `yields`
+CLIENT_VERSION = 11  # the one that has `client`
 
 _quote = json.JSONEncoder().encode
 _REFUSALS = ("INVALID", "DEFERRED")
@@ -90,10 +91,10 @@ def _hold_item(ticket: Ticket) -> str:
     return item + "}"
 
 
-def encode_hints(wait: float, *, yields: bool) -> str:
+def encode_hints(wait: float, *, yields: bool, client: int) -> str:
     """Returns the fields of an item that may differ from call to call. `wait` is infinite if there is no limit."""
     limit = f',"waitMs":{max(1, round(wait * 1000))}' if wait * 1000 <= MAX_SERVER_WAIT_MS else ""
-    return limit + ',"yields":true' if yields else limit
+    return limit + (',"yields":true' if yields else "") + (f',"client":"{client}"' if client else "")
 
 
 def encode_batch(hints: dict[Ticket, str], *, wait: bool) -> tuple[str, str]:

@@ -11,7 +11,7 @@ def adapt(context: Context, call: HoldCall, failure: Failure) -> bool:
     if not failure.is_final or failure.unauthenticated or not call.batch or call.lane == "probe":
         return False  # `/v1/hold` needs the same credential
     context.dispatcher.version = 0  # an older cluster may have got the address
-    if call.has_hints:
+    if call.hints_version:
         for ticket in call.tickets():
             context.dispatcher.submit(ticket)
     elif failure.is_unknown_shape and any(sent.ticket.request.shape_option for sent in call.items):

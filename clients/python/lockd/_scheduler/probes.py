@@ -1,13 +1,15 @@
-"""For waiters with a long TTL, to whom a member that has fallen silent looks like a lock that stays taken.
+"""For waiters, to whom a member that has fallen silent looks like a lock that stays taken.
 
-A probe repeats one item of a waiting call, in a call that does not wait. If it fails, the waiters move on.
+A probe repeats one item of a waiting call, in a call that does not wait. If it fails, the waiters move on. Each
+probe costs the leader a renewal, so they become rarer as the youngest wait grows old.
 """
 
 import math
 
 from .dispatcher import Dispatcher, HoldCall
 
-PROBE_AFTER = 3.5  # at the default TTL, waiting calls return sooner
+MIN_PROBE_AFTER = 0.4
+MAX_PROBE_AFTER = 3.5  # at the default TTL, waiting calls return sooner
 
 
 class Probes:
@@ -19,7 +21,7 @@ class Probes:
         """Returns a probe if one is due and none is in flight, and otherwise notes when to look again."""
         if now < self.wake_at:
             if "waiting" in [call.lane for call in started]:
-                self.wake_at = min(self.wake_at, now + PROBE_AFTER)
+                self.wake_at = min(self.wake_at, now + MIN_PROBE_AFTER)
             return []
         self.wake_at = math.inf
         waiting = [call for call in self._dispatcher.waiting_calls() if any(call.tickets())]
@@ -32,4 +34,6 @@ class Probes:
 
 
 def _probe_time(call: HoldCall) -> float:
-    return max(call.sent, call.member.heard_at) + PROBE_AFTER
+    silent_since = max(call.sent, call.member.heard_at)
+    age = silent_since - max(ticket.wait.began for ticket in call.tickets())
+    return silent_since + min(max(age / 4, MIN_PROBE_AFTER), MAX_PROBE_AFTER)

@@ -17,7 +17,7 @@ Phase = Literal[
     "spare",  # has no caller: it is fetched in advance, and gives its ID to a later ticket
     "waiting",  # asks the servers for its lock, or waits for its line to let it ask
     "busy",  # has no ID and makes no call: the servers have ended its wait, and its caller's limit is near
-    "withdrawn",  # has no ID and makes no call, because its caller's loop is blocked. The caller's limit still runs
+    "withdrawn",  # has no ID and makes no call, because its caller's loop is blocked. Its limit has no effect
     "holding",  # is renewed. Its grant is only an offer until the caller takes it
     "lost",  # makes no call until its caller leaves, because a release might pass the lock on while the work runs
     "ending",  # its ID is being released at the servers. Without an ID it ends at once
@@ -34,7 +34,7 @@ TRANSITIONS: dict[str, dict[Phase, Phase]] = {
     "end early": {"waiting": "busy"},
     # A grant to the caller's loop was taken back because nobody took it, or the process exits.
     "withdraw": {"waiting": "withdrawn"},
-    # The caller's loop runs again before its limit. The ticket queues anew, with a new ID.
+    # The caller's loop runs again. The ticket queues anew, with a new ID.
     "resume": {"withdrawn": "waiting"},
     # The caller gets an error: its limit has come, it has left, its client is closed, or the servers fail or refuse.
     "give up": {"waiting": "ending", "busy": "ending", "withdrawn": "ending"},
@@ -73,6 +73,7 @@ class Wait:
     began = 0.0  # when it has last joined its line
     limit_at = math.inf
     was_busy = False  # there is evidence that the lock was taken during the wait
+    was_lost = False  # it has lost a place, so it is not passed over again: on a bad link it could starve
     denial: tuple[float, Error] | None = None  # since when all answers have been denials, and the last of them
     restarts = (math.inf, 0)  # since when and how often a set has given its names back at a limit
     restarted_for = ""  # that limit
@@ -122,7 +123,6 @@ class Ticket:
 
     # "ending" and "ended"
     error: Error | None = None  # why the caller gets no lock
-    was_withdrawn = False  # the error has come while its caller's loop was blocked
     expires_at = math.inf  # at the servers
     overdue = False  # all members have failed its release
 

@@ -8,7 +8,7 @@ from . import callers, denials, holder, order
 from .context import Context
 from .dispatcher import HoldCall
 from .explanations import busy
-from .items import HINTS_VERSION, Answer
+from .items import Answer
 from .line import MAX_SINGLE_PLACES, Line
 from .ticket import NO_ID, Ticket
 
@@ -19,16 +19,17 @@ def answered(context: Context, ticket: Ticket, call: HoldCall, answer: Answer) -
         start_over(context, ticket, context.now)
     elif answer.denied:
         denials.deny(context, ticket, Denied(f"lockd refuses {ticket.request.title}: {answer.message}"))
-    elif answer.code == "UNSUPPORTED" and call.has_hints and context.dispatcher.version < HINTS_VERSION:
+    elif answer.code == "UNSUPPORTED" and context.dispatcher.version < call.hints_version:
         callers.send(context, ticket)
     elif answer.state == "INVALID":
         callers.give_up(context, ticket, Error(f"lockd refuses {ticket.request.title}: {answer.message}"))
     elif answer.state == "BUSY":
         _refuse_as_busy(context, ticket)
     elif answer.state == "LOST":
-        # Others wait for a revoked grant, or for the rest of a set, that the caller has never had.
-        if not (answer.revocation or ticket.request.names):
+        # Others wait for a revoked grant, or for the rest of a set. A ticket that was passed over uses up quota.
+        if not (answer.revocation or ticket.request.names or context.dispatcher.may_be_passed_over(ticket)):
             ticket.identify(NO_ID)
+        ticket.wait.was_lost = True
         start_over(context, ticket, call.sent + answer.next)
     elif line.has_overtaken(ticket, answer.state == "HELD", context.now) and _is_ordered(context, call):
         start_over(context, ticket, call.sent + RETRY_PAUSE)  # the earlier waiter may be in a pause itself

@@ -28,8 +28,9 @@ type Manner = Pick<Ending, "unreported" | "matters" | "isAwaited">;
 
 /** One caller's request for a lock. A waiter gets the lock for it, and the claim hands it over, renews and ends it. */
 export class Claim implements Claimant, Job {
-  readonly limitAt: number;
+  limitAt: number;
   wasBusy = false;
+  wasLost = false;
   /** That of the grant. Until then, the waiter has the ticket. */
   ticket = NONE;
   #state: State = "waiting";
@@ -95,9 +96,10 @@ export class Claim implements Claimant, Job {
     if (this.#state === "waiting" || this.#takeBack()) this.#suspend();
   }
 
+  /** Even a caller whose limit has passed gets the time to ask: its lock may be free. */
   resume(): void {
-    if (this.#state !== "withdrawn" || this.#context.now.steady >= this.limitAt) return;
-    this.#context.agenda.clear(this.#deadline);
+    if (this.#state !== "withdrawn") return;
+    this.limitAt = Math.max(this.limitAt, this.#context.now.steady + this.#context.members.timeoutMs);
     this.#state = "waiting";
     this.#waiter = new Waiter(this.services, this);
   }
@@ -212,13 +214,10 @@ export class Claim implements Claimant, Job {
 
   #suspend(): void {
     this.#stop("withdrawn", { unreported: this.#waiter?.hasAsked ?? true });
-    if (this.limitAt < Infinity) this.#context.agenda.set(this.#deadline, this.limitAt);
   }
 
   #timeOut(): void {
-    const blocked: Problem = { code: "unavailable", detail: "the event loop was blocked until the end of the wait" };
-    if (this.#state === "withdrawn") this.giveUp(this.wasBusy ? timedOut(this.request) : blocked);
-    else if (this.#state === "holding") this.expire();
+    if (this.#state === "holding") this.expire();
     else this.#reportEnd();
   }
 

@@ -11,11 +11,12 @@ import type { Member } from "./members.js";
 import {
   type Batch,
   batchRequest,
+  CLIENT_VERSION,
   type Failure,
   HINTS_VERSION,
   type HttpRequest,
-  hasHints,
   hasShape,
+  hintsVersion,
   type Item,
   isUnauthenticated,
   isUnknownShape,
@@ -35,8 +36,9 @@ const MAX_SINGLE_CALLS = { ...MAX_CALLS, prompt: 32 };
 const FALLBACK_MS = 60_000;
 /** How long new waiters are collected while a waiting call that was replaced has not returned. */
 const REPLACE_MS = 100;
-/** A member at which calls wait is probed after this much silence. With the default TTL they return earlier. */
-const PROBE_AFTER_MS = 3500;
+/** The bounds of the silence after which a member is probed. With the default TTL, calls return before the maximum. */
+const MIN_PROBE_AFTER_MS = 400;
+const MAX_PROBE_AFTER_MS = 3500;
 
 /** A request that the scheduler wants made. Whoever makes it passes the outcome to `finish`, exactly once. */
 export interface Call extends HttpRequest {
@@ -75,6 +77,7 @@ export class Dispatcher {
   readonly #suspects = new Map<Member, Flight>();
   /** The cluster version of the last response. */
   #version = 0;
+  readonly #client = String(1 + Math.floor(Math.random() * Number.MAX_SAFE_INTEGER));
   #fallbackUntil = -Infinity;
   /** Until then, seats, shared locks and sets have calls of their own, or a stream of them could spoil every call. */
   #apartUntil = -Infinity;
@@ -89,6 +92,11 @@ export class Dispatcher {
   /** Tells whether items may have `waitMs` and `yields`. */
   get takesHints(): boolean {
     return this.#version >= HINTS_VERSION && this.batches;
+  }
+
+  /** The value for the hint `client`, if items may have it. */
+  get client(): string | undefined {
+    return this.#version >= CLIENT_VERSION && this.batches ? this.#client : undefined;
   }
 
   /** Tells whether a request for a new ticket is due or in flight. */
@@ -250,8 +258,9 @@ export class Dispatcher {
       this.#carriers.set(job, flight);
       job.launched?.(load.items[index]);
     });
-    if (flight.waited && flight.isBatch && this.#probeTimer.index < 0) {
-      agenda.set(this.#probeTimer, now.steady + PROBE_AFTER_MS);
+    const probeAt = now.steady + MIN_PROBE_AFTER_MS;
+    if (flight.waited && flight.isBatch && (this.#probeTimer.index < 0 || probeAt < this.#probeTimer.at)) {
+      agenda.set(this.#probeTimer, probeAt);
     }
     return call;
   }
@@ -275,10 +284,13 @@ export class Dispatcher {
     const { agenda, now } = this.context;
     let nextAt = Infinity;
     for (const flight of this.#flights.waiting) {
-      if (!flight.isBatch || this.#jobsOf(flight).length === 0) continue;
-      const dueAt = Math.max(flight.sent.steady, flight.member.heardAt) + PROBE_AFTER_MS;
+      const jobs = this.#jobsOf(flight);
+      if (!flight.isBatch || jobs.length === 0) continue;
+      const silentSince = Math.max(flight.sent.steady, flight.member.heardAt);
+      const afterMs = probeAfterMs(jobs, silentSince);
+      const dueAt = silentSince + afterMs;
       if (dueAt <= now.steady) this.#suspects.set(flight.member, flight);
-      nextAt = Math.min(nextAt, dueAt > now.steady ? dueAt : now.steady + PROBE_AFTER_MS);
+      nextAt = Math.min(nextAt, dueAt > now.steady ? dueAt : now.steady + afterMs);
     }
     if (nextAt < Infinity) agenda.set(this.#probeTimer, nextAt);
   }
@@ -317,7 +329,7 @@ export class Dispatcher {
     flight.jobs.forEach((job, index) => {
       const [item, answer] = [flight.items[index], answers[index]];
       if (!this.#unload(job, flight)) job.answeredLate?.(answer, flight, item);
-      else if (answer.code === "UNSUPPORTED" && hasHints(item) && !this.takesHints) this.submit(job, flight.lane);
+      else if (answer.code === "UNSUPPORTED" && version < hintsVersion(item)) this.submit(job, flight.lane);
       else job.answered(answer, flight, item);
     });
   }
@@ -326,7 +338,7 @@ export class Dispatcher {
     const failure = parseFailure(reply);
     // `/v1/hold` needs the same credential.
     const isRefused = flight.isBatch && failure.kind === "refusal" && !isUnauthenticated(reply);
-    const dropsHints = isRefused && flight.items.some(hasHints); // an older cluster may have taken the address
+    const dropsHints = isRefused && flight.items.some(hintsVersion); // an older cluster may have taken the address
     const isRepeated = (job: Job) => dropsHints || (isRefused && !job.needsBatch);
     if (isRefused) this.#version = 0;
     if (isRefused && !dropsHints) this.#fallBack();
@@ -369,6 +381,12 @@ export class Dispatcher {
   #unload(job: Job, flight: Flight): boolean {
     return this.#carriers.get(job) === flight && this.#carriers.delete(job);
   }
+}
+
+/** Each probe costs the leader a renewal, so they become rarer as the youngest wait grows old. */
+function probeAfterMs(jobs: Job[], silentSince: number): number {
+  const ageMs = silentSince - Math.max(...jobs.map(({ began = -Infinity }) => began));
+  return Math.min(Math.max(ageMs / 4, MIN_PROBE_AFTER_MS), MAX_PROBE_AFTER_MS);
 }
 
 function parse({ isBatch, items }: Flight, json: unknown): Batch | undefined {

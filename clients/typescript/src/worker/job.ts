@@ -21,6 +21,8 @@ export interface Job {
   readonly needsBatch: boolean;
   /** It asks for a lock, and joins the queue if the lock is taken. */
   readonly mayQueue?: boolean;
+  /** When its wait began. */
+  readonly began?: number;
   /** It can do without an early answer, so even its first request may be in a waiting call. */
   readonly isPatient?: boolean;
   /** It frees a lock for which other callers of the client wait. */

@@ -11,6 +11,8 @@ export const MAX_ITEMS = 256;
 export const MAX_ITEM_BYTES = 64 * 1024 - 64;
 /** From this cluster version on, an item may have the hints `waitMs` and `yields`. */
 export const HINTS_VERSION = 10;
+/** From this one on, it may have the hint `client`. */
+export const CLIENT_VERSION = 11;
 export const MAX_SERVER_WAIT_MS = 86_400_000;
 /** The pause between a failed call and the next one. */
 export const RETRY_MS = 100;
@@ -37,11 +39,20 @@ export function hasShape({ seats, shared, names }: Item): boolean {
   return Boolean(seats || shared || names);
 }
 
-export function hasHints({ waitMs, yields }: Item): boolean {
-  return Boolean(waitMs || yields);
+/** Returns the cluster version that the item's hints need, or 0 if it has none. */
+export function hintsVersion({ waitMs, yields, client }: Item): number {
+  if (client) return CLIENT_VERSION;
+  return waitMs || yields ? HINTS_VERSION : 0;
 }
 
-export function holdItem(request: Request, ticket: string, token: string, waitMs?: number, yields?: true): Item {
+type Hints = Pick<Item, "waitMs" | "yields" | "client">;
+
+export function holdItem(
+  request: Request,
+  ticket: string,
+  token: string,
+  { waitMs, yields, client }: Hints = {},
+): Item {
   const { name, names, seats, shared, ttlMs, atLeastMs, atMostMs, owner, value } = request;
   return {
     name: names ? undefined : name,
@@ -58,6 +69,7 @@ export function holdItem(request: Request, ticket: string, token: string, waitMs
     value: value || undefined,
     waitMs,
     yields,
+    client,
   };
 }
 
@@ -85,6 +97,8 @@ export interface Item {
   waitMs?: number;
   /** The client has an earlier waiter for the name, so this one is deferred well before a quota is reached. */
   yields?: true;
+  /** The servers drop the waiter if the client with this number has hung up when its turn comes. */
+  client?: string;
 }
 
 export interface Answer {

@@ -58,6 +58,8 @@ export interface Claimant {
   readonly limitAt: number;
   /** An earlier waiter of the claim has found the lock taken. */
   readonly wasBusy: boolean;
+  /** It has lost a place, so it is not passed over again: on a bad link it could starve. */
+  wasLost: boolean;
   /** Returns false if the answer has come too late to be reported. */
   grant(answer: Answer, sent: Instant): boolean;
   refuseAsBusy(): void;
@@ -83,7 +85,7 @@ export class Waiter implements Job {
   #restarts: { since: number; count: number } | undefined;
   /** The failures of this waiter's own calls. Others of its line may be answered while it is deferred. */
   readonly #outage: Outage;
-  readonly #began: number;
+  readonly began: number;
   readonly #nextCall = new Timer(() => this.#call());
   readonly #lapse = new Timer(() => this.#line.ranks.refresh());
   readonly #deadline = new Timer(() => this.claim.giveUp(this.#explainTimeout()));
@@ -97,8 +99,8 @@ export class Waiter implements Job {
     this.request = claim.request;
     this.#context = services.context;
     this.#outage = new Outage(this.#context.members);
-    this.#began = this.#context.now.steady;
-    const deadline = this.request.waitMs === 0 ? this.#began + MAX_TRY_SILENCE_MS : claim.limitAt;
+    this.began = this.#context.now.steady;
+    const deadline = this.request.waitMs === 0 ? this.began + MAX_TRY_SILENCE_MS : claim.limitAt;
     if (deadline < Infinity) this.#context.agenda.set(this.#deadline, deadline);
     this.#line = services.lines.of(this.request);
     this.#line.join(this);
@@ -143,7 +145,7 @@ export class Waiter implements Job {
   /** Tells whether this waiter or another of its line has been in the servers' queue since it began. */
   get wasBusy(): boolean {
     const first = this.#line.first ?? this;
-    return this.#isQueued || first.#isQueued || this.#line.queuedUntil >= this.#began || this.claim.wasBusy;
+    return this.#isQueued || first.#isQueued || this.#line.queuedUntil >= this.began || this.claim.wasBusy;
   }
 
   /** For how long it is retried while all members fail, or defer it. */
@@ -155,8 +157,14 @@ export class Waiter implements Job {
     return this.services.dispatcher.takesHints && this.#token === NONE && this.#line.first !== this;
   }
 
+  /** The client's number, if the waiter may be passed over. */
+  get #client(): string | undefined {
+    return this.mayQueue && this.#token === NONE && !this.claim.wasLost ? this.services.dispatcher.client : undefined;
+  }
+
   item(): Item {
-    return holdItem(this.request, this.ticket, this.#token, this.#serverWaitMs(), this.#yields || undefined);
+    const hints = { waitMs: this.#serverWaitMs(), yields: this.#yields || undefined, client: this.#client };
+    return holdItem(this.request, this.ticket, this.#token, hints);
   }
 
   /** The servers end a wait early enough for a grant at the last moment to arrive in time. */
@@ -165,7 +173,8 @@ export class Waiter implements Job {
     if (this.claim.limitAt === Infinity || !mayJoin || !this.services.dispatcher.takesHints) return undefined;
     const { members, now } = this.#context;
     const leftMs = this.claim.limitAt - now.steady;
-    const waitMs = Math.max(Math.floor(leftMs - Math.min(3 * members.roundTripMs + 10, leftMs / 4)), 1);
+    const reserveMs = Math.min(2 * members.roundTripMs, leftMs / 20) + 10; // for delays
+    const waitMs = Math.max(Math.floor(leftMs - Math.min(members.roundTripMs + reserveMs, leftMs / 4)), 1);
     return waitMs <= MAX_SERVER_WAIT_MS ? waitMs : undefined;
   }
 
@@ -296,8 +305,9 @@ export class Waiter implements Job {
   }
 
   #replaceLostTicket({ revocation }: Answer, nextAt: number): void {
-    // Only a revoked grant, or the rest of a set, is still there for others to wait for.
-    if (!revocation && !this.request.names) this.ticket = NONE;
+    // Others wait for a revoked grant, or for the rest of a set. A ticket that was passed over uses up quota.
+    if (!revocation && !this.request.names && !this.#client) this.ticket = NONE;
+    this.claim.wasLost = true;
     this.#startOver(nextAt);
   }
 
@@ -355,7 +365,7 @@ export class Waiter implements Job {
     const { since = now, count = 0 } = this.#restarts ?? {};
     this.#restarts = { since, count: count + 1 };
     if (count + 1 >= MIN_SET_ATTEMPTS && now >= since + this.#retryMs) {
-      const stalled = this.#line.heldUp.filter((each) => now >= Math.max(since, each.#began) + each.#retryMs);
+      const stalled = this.#line.heldUp.filter((each) => now >= Math.max(since, each.began) + each.#retryMs);
       for (const each of new Set([...stalled, this])) each.claim.giveUp({ code: "unavailable", detail: limit });
     } else {
       this.#startOver(now + Math.random() * MAX_SET_PAUSE_MS);
@@ -369,7 +379,7 @@ export class Waiter implements Job {
     this.#outage.add(failure, now);
     // A call that fails counts once for the line, however many of its callers it has carried.
     if (this === this.#line.first) this.#failLine(failure, now);
-    if (this.#outage.hasLasted(this.#retryMs, this.#began, now)) {
+    if (this.#outage.hasLasted(this.#retryMs, this.began, now)) {
       this.claim.giveUp({ code: "unavailable", detail: this.#outage.describe() });
     }
   }
@@ -379,7 +389,7 @@ export class Waiter implements Job {
     const { outage, heldUp } = this.#line;
     outage.add(failure, now);
     for (const waiter of heldUp) {
-      if (outage.hasLasted(waiter.#retryMs, waiter.#began, now))
+      if (outage.hasLasted(waiter.#retryMs, waiter.began, now))
         waiter.claim.giveUp({ code: "unavailable", detail: outage.describe() });
     }
   }
