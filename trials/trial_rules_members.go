@@ -6,8 +6,8 @@ import (
 	"lockd/internal/harness/driver"
 )
 
-// silenceBound is how soon a lone waiter leaves a silent member on a local network.
-const silenceBound = 5 * time.Second
+// silenceBound is how soon a caller that has just begun to wait leaves a silent member on a local network.
+const silenceBound = 2 * time.Second
 
 func (r *ruleRun) deadMember() {
 	r.queue(4, driver.Call{})
@@ -20,7 +20,7 @@ func (r *ruleRun) farMember() {
 	const roundTrip = 1200 * time.Millisecond
 	r.queue(2, driver.Call{})
 	r.network.setRoundTrip(roundTrip)
-	r.keepPlaces(silenceBound, 5*roundTrip+r.ttl)
+	r.keepPlaces(2*silenceBound, 5*roundTrip+r.ttl)
 }
 
 // keepPlaces states that after a pause the waiters are still ahead of the rival, which queues behind them.
@@ -53,9 +53,8 @@ func (r *ruleRun) silentMember() {
 	}
 }
 
-func (r *ruleRun) silentMemberFoundOut() {
+func (r *ruleRun) freeLockAtSilentMember() {
 	r.grantAtSilentMember()
 	r.start(1, driver.Call{Name: r.otherName(1)})
-	r.served(2, silenceBound+r.ttl)
-	r.served(1, silenceBound*2/5) // sooner than it would find out by itself
+	r.allServed(silenceBound)
 }

@@ -89,6 +89,24 @@ func (n *ruleNetwork) holdAnswers() (deliver func()) {
 	}
 }
 
+// hangUp closes all connections, and keeps back what the client sends, until the function that it returns is called.
+func (n *ruleNetwork) hangUp() (reconnect func()) {
+	cut := &Impairment{Dead: true}
+	for i := range n.paths {
+		n.paths[i].out.Impair(cut)
+	}
+	for i := range n.paths {
+		for _, proxy := range n.paths[i].proxies {
+			proxy.Reset()
+		}
+	}
+	return func() {
+		for i := range n.paths {
+			n.paths[i].out.Restore(cut)
+		}
+	}
+}
+
 // inUse returns the member to which the client has sent the most.
 func (n *ruleNetwork) inUse() *memberPath {
 	most := &n.paths[0]

@@ -27,6 +27,38 @@ func (r *ruleRun) exitWithWaiters() {
 	r.passOn(r.ttl * 7 / 4)
 }
 
+func (r *ruleRun) killedWithWaiters(count int) {
+	r.queue(count, driver.Call{})
+	r.settle()
+	r.driver.Kill()
+	r.settle()
+	r.passOn(r.ttl / 4)
+}
+
+func (r *ruleRun) passedOverAlive() {
+	hangUp := func() (reconnect func()) {
+		r.settle()
+		defer r.settle()
+		return r.network.hangUp()
+	}
+	r.queue(4, driver.Call{})
+	reconnect := hangUp()
+	r.passOn(r.ttl / 4)
+	reconnect()
+	r.should(r.hasWaiters(len(r.started), r.ttl), "the callers did not queue again")
+	r.stillWaiting()
+
+	reconnect = hangUp()
+	r.release()
+	r.should(r.holder(r.rival.Name()).Token != 0, "the first caller was passed over a second time")
+	reconnect()
+	r.allServed(2 * r.ttl)
+	r.inOrder()
+}
+
+// settle gives the member time to see the client's next call, or its hang-up. Neither shows in a lock's state.
+func (r *ruleRun) settle() { sleep(r.ctx, r.ttl/10) }
+
 func (r *ruleRun) stoppedWithWaiters() {
 	r.queue(6, driver.Call{TTL: r.ttl})
 	r.need(r.driver.Suspend(), "the driver was not seen to stop")
@@ -48,6 +80,23 @@ func (r *ruleRun) stuckLoop() {
 		r.need(o.Took() > stuck, "%v, before the loop was blocked", o)
 	}
 	r.queueAgain()
+}
+
+func (r *ruleRun) freeLocksAtStuckLoop() {
+	block := driver.Use(r.ttl * 11 / 8)
+	r.lockFor(r.otherName(0), longTTL)
+	deliver := r.network.holdAnswers()
+	for i := 1; i <= 3; i++ {
+		r.start(1, driver.Call{Name: r.otherName(i), TTL: r.ttl, Wait: r.ttl / 2})
+	}
+	r.driver.Send(block)
+	sleep(r.ctx, r.ttl/10) // the driver reads the request
+	deliver()
+	r.receive(block)
+	r.allServed(r.ttl)
+	for _, o := range r.outcomes {
+		r.need(o.Took() > r.ttl, "%v, before the loop was blocked", o)
+	}
 }
 
 // queueAgain states that callers which have lost their places behind the rival get new ones, in their order.

@@ -42,7 +42,10 @@ var scenarios = []scenario{
 		(*ruleRun).limitEndsBehindOwnCaller, callers},
 	{"limit: the lock is freed shortly before it",
 		"the caller gets the lock",
-		func(r *ruleRun) { r.freedShortlyBefore(withLimit) }, callers},
+		func(r *ruleRun) { r.freedShortlyBefore(withLimit, 0, r.ttl/10) }, callers},
+	{"limit: the lock is freed after 1.75 of 2 s, at a round trip of 150 ms",
+		"the caller gets the lock",
+		func(r *ruleRun) { r.freedShortlyBefore(withLimit, r.ttl*3/40, r.ttl/8) }, stallFree},
 	{"limit: it ends on the way to a far member",
 		"a free lock is never Busy",
 		(*ruleRun).freeLockAtFarMember, callers},
@@ -55,7 +58,7 @@ var scenarios = []scenario{
 		(*ruleRun).deadlineEnds, cancellable},
 	{"deadline: the lock is freed shortly before it",
 		"the caller gets the lock",
-		func(r *ruleRun) { r.freedShortlyBefore(withDeadline) }, cancellable},
+		func(r *ruleRun) { r.freedShortlyBefore(withDeadline, 0, r.ttl/10) }, cancellable},
 	{"cancel: the first of three waiters",
 		"it leaves the queue, and the others are served in order",
 		(*ruleRun).cancelWaiter, cancellable},
@@ -72,6 +75,11 @@ var scenarios = []scenario{
 	{"exit: the process has waiters",
 		"it exits, and others lose at most about one TTL",
 		(*ruleRun).exitWithWaiters, callers},
+	{"kill: the process has one waiter", killedOutcome, func(r *ruleRun) { r.killedWithWaiters(1) }, stallFree.since(11)},
+	{"kill: the process has six waiters", killedOutcome, func(r *ruleRun) { r.killedWithWaiters(6) }, stallFree.since(11)},
+	{"hang-up: the connections of living waiters are closed when their turn comes",
+		"they are passed over, queue again, and are served in order. The first is not passed over a second time",
+		(*ruleRun).passedOverAlive, stallFree.since(11)},
 	{"pause: the process is stopped until its waiters have lost their places",
 		"they queue again, and are served in order",
 		(*ruleRun).stoppedWithWaiters, callers},
@@ -79,6 +87,9 @@ var scenarios = []scenario{
 		"others lose about one TTL, and a lock that a caller has received is kept. Afterwards the waiters are served " +
 			"in order, none with a grant that was given up",
 		(*ruleRun).stuckLoop, callers.knowing(driver.KnowsLoop)},
+	{"stuck: the event loop is blocked past the limits and the TTL of callers of free locks",
+		"they get their locks when it runs again",
+		(*ruleRun).freeLocksAtStuckLoop, stallFree.knowing(driver.KnowsLoop)},
 
 	{"quota: a process has a backlog",
 		"another process of its team still gets free locks, and places in queues",
@@ -99,12 +110,12 @@ var scenarios = []scenario{
 	{"member: it is 1.2 s away",
 		"its waiters keep their places, and are served in order",
 		(*ruleRun).farMember, callers},
-	{"member: it falls silent, and another call finds that out",
-		"the waiters move to the next member with that call",
-		(*ruleRun).silentMemberFoundOut, callers},
-	{"member: it falls silent while a lone caller waits",
-		"the caller gets its grant within 5 s, at a TTL of 60 s",
-		(*ruleRun).silentMember, callers.measuring()},
+	{"member: it falls silent before a call for a free lock",
+		"that caller and an earlier waiter get their grants within 2 s",
+		(*ruleRun).freeLockAtSilentMember, stallFree.measuring()},
+	{"member: it falls silent early in a lone caller's wait",
+		"the caller gets its grant within 2 s, at a TTL of 60 s",
+		(*ruleRun).silentMember, stallFree.measuring()},
 
 	{"backlog: 1,100 callers for one lock",
 		"all are served, in order",
@@ -120,6 +131,7 @@ var scenarios = []scenario{
 }
 
 const (
+	killedOutcome   = "the lock passes over the dead at once, at a TTL of 60 s"
 	atQuotaOutcome  = "a wait that ends has an error which begins with the quota, and another is served when there is room"
 	overloadOutcome = "with 50 ms of work and a wait of 1 s, 200 requests a second serve at least 0.8 of what 20 do"
 	ifItCanKnow     = ", if the client can read the deadline"
@@ -129,6 +141,7 @@ const (
 var (
 	callers     = trialNeeds{knows: []string{driver.KnowsCallers}, version: 9}
 	cancellable = callers.knowing(driver.KnowsCancel)
+	stallFree   = callers.knowing(driver.KnowsStalls)
 )
 
 func (n trialNeeds) knowing(word string) trialNeeds {

@@ -51,13 +51,15 @@ func (r *ruleRun) leftTheQueue() {
 	r.should(r.hasWaiters(0, r.soon()), "a place in the queue was left behind")
 }
 
-func (r *ruleRun) freedShortlyBefore(within bound) {
+// freedShortlyBefore frees the lock when only the time left remains of a bounded wait.
+func (r *ruleRun) freedShortlyBefore(within bound, roundTrip, left time.Duration) {
 	wait := r.ttl
+	r.network.setRoundTrip(roundTrip)
 	r.warmUp()
 	r.queue(1, within(wait))
-	sleep(r.ctx, r.started[0]+wait*90/100-monotonic())
+	sleep(r.ctx, r.started[0]+wait-left-monotonic())
 	r.release()
-	r.need(monotonic() < r.started[0]+wait*95/100, "the lock was freed too late")
+	r.need(monotonic() < r.started[0]+wait-(left+roundTrip)/2, "the lock was freed too late")
 	r.served(1, wait)
 }
 

@@ -73,7 +73,7 @@ func (d *driver) answer(r request) (answer, error) {
 	case r.Op == "lock" && d.lock == nil:
 		return d.take(r)
 	case r.Op == "held" && d.lock == nil:
-		return answer{"held": false, "knows": []string{"grpc", "callers", "cancel", "context"}}, nil
+		return answer{"held": false, "knows": []string{"grpc", "callers", "cancel", "context", "stalls"}}, nil
 	case (r.Op == "held" || r.Op == "use") && d.lock != nil:
 		time.Sleep(r.Busy.duration())
 		return answer{"token": fmt.Sprint(d.lock.Token()), "held": d.lock.Held()}, nil
