@@ -69,3 +69,10 @@ def test_a_call_that_the_client_hangs_up_is_soon_followed_by_one_with_the_number
     assert waits(call)
     bench.time_out(call)
     assert items(bench.next_call()) == items(call) and bench.now == call.deadline + 0.1
+
+
+def test_a_waiting_call_at_a_member_that_seems_silent_is_not_hung_up_early(bench):
+    _, call = bench.enqueue(ttl=60)
+    deadline = call.deadline
+    bench.time_out(bench.next_call())
+    assert (host(bench.call()), call.deadline) == ("m1", deadline)

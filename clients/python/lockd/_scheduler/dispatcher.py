@@ -15,7 +15,7 @@ from .line import Line, Lines
 from .ticket import NO_ID, Ticket
 
 FALLBACK = 60.0  # for how long `/v1/hold` is used after a refusal of `/v2/hold`, or shapes are kept apart
-MAX_REPLACED = 4  # waiting calls that have been replaced, and have not returned yet
+MAX_REPLACED = 4  # waiting calls that a new one has taken over, and that have not returned yet
 
 # Each kind of work has its own calls, so that none can starve another. "release" is for locks that callers have held,
 # for which the next holder waits, and "end" for all other tickets that end. "open" asks for IDs, and "ask" for places.
@@ -38,7 +38,8 @@ class HoldCall(Call):
         self.lane = lane
         self.batch = batch
         self.hints_version = 0  # the cluster version for which its hints were made; 0 if it has none
-        self.replaced = False
+        self.replaced = False  # its tickets have moved to other calls
+        self.is_taken_over = False  # by a new waiting call, at which the server ends this one
         self.items = [items.Sent(ticket, ticket.id, ticket.phase) for ticket in hints]
 
     def tickets(self) -> Iterator[Ticket]:
@@ -95,7 +96,7 @@ class Dispatcher:
         if self._parked and (first := line.first_unplaced()) and first in self._parked:
             self._ready["ask"][first] = self._parked.pop(first)
 
-    def evacuate(self, member: Member, now: float) -> Iterator[Ticket]:
+    def evacuate(self, member: Member) -> Iterator[Ticket]:
         """Takes the tickets from the calls at a member that has failed. A request for a ticket is not idempotent.
 
         With no other member to go to, prompt calls stay: each failure would repeat the others, without any pause.
@@ -103,8 +104,8 @@ class Dispatcher:
         can_move = member is not self._members.current
         for call in [call for calls in self.in_flight.values() for call in calls]:
             if call.member is member and call.batch and (can_move or call.lane == "waiting"):
-                if call.lane == "waiting":
-                    self._replace(call, now)
+                # It keeps its deadline: on a slow link, a hang-up before the repeats arrive could cost their places.
+                call.replaced |= call.lane == "waiting"
                 for ticket in call.tickets():
                     if ticket.id != NO_ID:
                         ticket.call = None
@@ -127,7 +128,7 @@ class Dispatcher:
         calls = [call for call in self.in_flight[lane] if call.member is self._members.current]
         if not self.batches(now):
             return len(calls) < SINGLE_SLOTS[lane]
-        if lane == "waiting" and sum(call.replaced for call in calls) >= MAX_REPLACED:
+        if lane == "waiting" and sum(call.is_taken_over for call in calls) >= MAX_REPLACED:
             return False
         # Nor do calls from the time of a fallback, which may be waiting for locks.
         return sum(call.batch for call in calls) < BATCH_SLOTS[lane]
@@ -184,16 +185,13 @@ class Dispatcher:
         for call in self.waiting_calls():
             tickets = list(call.tickets())
             if 0 < len(tickets) <= count and sum(map(_size, tickets)) <= space:
-                self._replace(call, now)
+                call.replaced = call.is_taken_over = True
+                call.deadline = min(call.deadline, now + self._members.timeout)
                 return tickets
         return []
 
     def waiting_calls(self) -> list[HoldCall]:
         return [call for call in self.in_flight["waiting"] if call.batch and not call.replaced]
-
-    def _replace(self, call: HoldCall, now: float) -> None:
-        call.replaced = True
-        call.deadline = min(call.deadline, now + self._members.timeout)
 
     def _launch(self, lane: Lane, tickets: list[Ticket], now: float, *, batch: bool) -> HoldCall:
         call = self.new_call(self._members.current, lane, tickets, now, batch=batch)

@@ -40,7 +40,7 @@ def failed(context: Context, call: HoldCall, failure: Failure) -> None:
 
 def evacuate(context: Context, member: Member) -> None:
     """Repeats elsewhere what is at a member that has failed, and might never tell of a grant."""
-    for ticket in context.dispatcher.evacuate(member, context.now):
+    for ticket in context.dispatcher.evacuate(member):
         retry(context, ticket, context.now)
 
 
