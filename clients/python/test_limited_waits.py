@@ -37,7 +37,7 @@ def outcome(bench, ticket):
 
 @pytest.mark.parametrize(
     ("wait", "round_trip", "expected"),
-    [(1, 0, {"waitMs": 990}), (1, 0.02, {"waitMs": 910}), (0.5, 0.2, {"waitMs": 225}), (0, 0, {}), (86401, 0, {})],
+    [(1, 0, {"waitMs": 990}), (1, 0.04, {"waitMs": 890}), (0.5, 0.2, {"waitMs": 225}), (0, 0, {}), (86401, 0, {})],
     ids=str,
 )
 def test_the_servers_are_asked_to_end_a_wait_before_its_limit(bench, wait, round_trip, expected):
@@ -47,8 +47,8 @@ def test_the_servers_are_asked_to_end_a_wait_before_its_limit(bench, wait, round
 
 
 def test_a_wait_at_a_far_member_ends_little_more_than_a_round_trip_early(bench):
-    bench.acquire(wait=2.15)
-    answer_after(bench, 0.15)
+    bench.acquire(wait=2.3)
+    answer_after(bench, 0.3)  # one round trip to connect, and one for the call
     assert hints(bench.call()) == [{"waitMs": 1740}]
 
 
@@ -120,7 +120,7 @@ def test_the_next_waiter_is_in_the_waiting_call_before_the_servers_end_the_first
     bench.next_call()  # a probe
     call = bench.next_call()
     assert waits(call) and {item["ticket"] for item in items(call)} == {first.id, second.id}
-    assert bench.now == pytest.approx(0.91)
+    assert bench.now == pytest.approx(0.95)
     ended = first.id
     bench.answer(call, "HELD", "WAITING")  # the verdict for the first is still on its way
     assert second.accepted and items(bench.calls()[0]) == [{"ticket": ended, "action": "CANCEL"}]

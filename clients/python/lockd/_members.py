@@ -45,7 +45,7 @@ class Members:
         return sorted(self._durations)[(len(self._durations) - 1) // 2] if self._durations else 0
 
     def note_duration(self, seconds: float) -> None:
-        self._durations.append(seconds)
+        self._durations.append(seconds if self._durations else seconds / 2)  # the first call also had to connect
         self.timeout = min(max(MIN_TIMEOUT, 4 * seconds), MAX_TIMEOUT)
 
     def note_timeout(self, seconds: float) -> None:

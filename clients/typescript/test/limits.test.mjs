@@ -28,16 +28,16 @@ function codeAfter(simulation, id, ms) {
 describe("limited waits", () => {
   test("the servers get the time that is left, less a margin, if they know the field", () => {
     const waitMsOf = (waitMs, settings = current) => firstAsk(new Simulation(settings), { waitMs }).tickets[0].waitMs;
-    assert.deepEqual([waitMsOf(1000), waitMsOf(120)], [910, 75]);
+    assert.deepEqual([waitMsOf(1000), waitMsOf(120)], [940, 75]);
     const without = [waitMsOf(0), waitMsOf(Infinity), waitMsOf(1e9), waitMsOf(1000, { clusterVersion: 9 })];
     assert.deepEqual(without, Array(4).fill(undefined));
   });
 
   test("a wait at a far member ends little more than a round trip early", () => {
     const simulation = new Simulation(current);
-    simulation.acquire("a", { waitMs: 2150 });
+    simulation.acquire("a", { waitMs: 2300 });
     const call = simulation.one();
-    simulation.pass(150);
+    simulation.pass(300); // one round trip to connect, and one for the call
     simulation.decide(call);
     assert.equal(simulation.one().tickets[0].waitMs, 1740);
   });

@@ -15,7 +15,7 @@ def limit_wait(ticket: Ticket, now: float, members: Members) -> float:
     if not ticket.request.wait or ticket.id == NO_ID or (ticket.place.is_queued and not ticket.request.names):
         return math.inf
     left, round_trip = ticket.wait.limit_at - now, members.round_trip
-    reserve = min(2 * round_trip, left / 20) + 0.01  # for delays
+    reserve = min(2 * round_trip, 0.1) + 0.01  # for delays
     wait = left - min(round_trip + reserve, left / 4)
     ticket.place.lapses_at = min(ticket.place.lapses_at, now + wait - round_trip)
     return wait

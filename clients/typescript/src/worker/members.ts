@@ -44,7 +44,8 @@ export class Members {
   /** Adapts the timeout to the duration of a successful call. */
   measure(durationMs: number): void {
     this.timeoutMs = Math.min(Math.max(MIN_TIMEOUT_MS, 4 * durationMs), MAX_TIMEOUT_MS);
-    if (this.#durationsMs.push(durationMs) > ROUND_TRIP_SAMPLES) this.#durationsMs.shift();
+    const sampleMs = this.#durationsMs.length > 0 ? durationMs : durationMs / 2; // the first call also had to connect
+    if (this.#durationsMs.push(sampleMs) > ROUND_TRIP_SAMPLES) this.#durationsMs.shift();
     this.#roundTripMs = undefined;
   }
 

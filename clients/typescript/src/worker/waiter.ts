@@ -173,7 +173,7 @@ export class Waiter implements Job {
     if (this.claim.limitAt === Infinity || !mayJoin || !this.services.dispatcher.takesHints) return undefined;
     const { members, now } = this.#context;
     const leftMs = this.claim.limitAt - now.steady;
-    const reserveMs = Math.min(2 * members.roundTripMs, leftMs / 20) + 10; // for delays
+    const reserveMs = Math.min(2 * members.roundTripMs, 100) + 10; // for delays
     const waitMs = Math.max(Math.floor(leftMs - Math.min(members.roundTripMs + reserveMs, leftMs / 4)), 1);
     return waitMs <= MAX_SERVER_WAIT_MS ? waitMs : undefined;
   }
