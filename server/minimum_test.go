@@ -63,6 +63,7 @@ func TestANewClusterHoldsACallUntilItsVersionIsKnown(t *testing.T) {
 	for _, m := range c.members {
 		require.NoError(t, c.install(m, lockfsm.Newest))
 	}
+	c.members[0].frozen = true
 	c.until(func() bool { return c.leader() != nil && c.leader().server.versionUpgrade.appliedAll })
 	leader := c.leader()
 	require.Equal(t, lockfsm.Oldest, leader.server.machine.Version())
@@ -75,6 +76,7 @@ func TestANewClusterHoldsACallUntilItsVersionIsKnown(t *testing.T) {
 	c.settle()
 	require.Equal(t, far, leader.server.calls.lists[forVersion].last.Call, "it keeps its caller")
 	leader.inbox = append(leader.inbox, Hangup{ID: hungUp}, Hangup{ID: far.ID})
+	c.members[0].frozen = false
 	c.until(func() bool { return c.inForce(lockfsm.Newest) })
 	c.settle()
 	require.Equal(t, lockfsm.OK, c.answers[held].(lockfsm.Result).Status)
@@ -207,6 +209,7 @@ func TestAHeldCallGoesOnWhenItsVersionIsInForce(t *testing.T) {
 	for _, m := range c.members {
 		require.NoError(t, c.install(m, lockfsm.Newest))
 	}
+	c.members[0].frozen = true
 	c.until(func() bool { return c.leader() != nil && c.leader().server.versionUpgrade.appliedAll })
 	leader := c.leader()
 	held := c.send(leader, acquireFor(session, 1, time.Minute))

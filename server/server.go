@@ -211,6 +211,9 @@ func (s *Server) stepNode(in raft.Input) {
 		s.expire()
 	}
 	s.noteRole()
+	if s.awaitsVersion() { // without waiting for a timeout, so that the first clients of a new cluster find it in force
+		s.proposeUpgrade()
+	}
 }
 
 // Drain collects the effects of all steps since the last Drain. An outdated server returns Output.Outdated and nothing

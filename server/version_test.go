@@ -69,6 +69,15 @@ func TestTheVersionRisesWithTheLastMember(t *testing.T) {
 }
 
 // Among distant members, the answers with the versions take longer than the initial election timeout.
+func TestTheVersionOfANewClusterRisesWithItsElection(t *testing.T) {
+	c := newCluster(t, 3)
+	for _, m := range c.members {
+		m.server, _ = New(serverConfig(m.id), initialState(3), c.now)
+	}
+	c.until(func() bool { return c.leader() != nil })
+	require.Equal(t, lockfsm.Newest, c.leader().server.machine.Version())
+}
+
 func TestTheVersionRisesAmongFarMembers(t *testing.T) {
 	c := newFarCluster(t, 3, 300*time.Millisecond, func(c *Config) {
 		c.Raft.MaxElectionTimeout, c.Raft.MeasureInterval = 3*time.Second, time.Second

@@ -171,7 +171,7 @@ func wait(ctx context.Context, mutex *client.Mutex, servers *serverFlags, reques
 // explainWait tells a session that was lost in the queue from one that was lost while it held the lock.
 func explainWait(err error) error {
 	if errors.Is(err, client.ErrLost) && !errors.Is(err, client.ErrRevoked) && !errors.Is(err, client.ErrDenied) {
-		return fail(exitUnavailable, "no server answered while waiting for the lock: %w", err)
+		return fail(exitUnavailable, "no server answered while waiting for the lock, or this process was paused: %w", err)
 	}
 	return err
 }
