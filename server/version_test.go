@@ -68,7 +68,6 @@ func TestTheVersionRisesWithTheLastMember(t *testing.T) {
 	c.requireSameState()
 }
 
-// Among distant members, the answers with the versions take longer than the initial election timeout.
 func TestTheVersionOfANewClusterRisesWithItsElection(t *testing.T) {
 	c := newCluster(t, 3)
 	for _, m := range c.members {
@@ -78,6 +77,7 @@ func TestTheVersionOfANewClusterRisesWithItsElection(t *testing.T) {
 	require.Equal(t, lockfsm.Newest, c.leader().server.machine.Version())
 }
 
+// Among distant members, the answers with the versions take longer than the initial election timeout.
 func TestTheVersionRisesAmongFarMembers(t *testing.T) {
 	c := newFarCluster(t, 3, 300*time.Millisecond, func(c *Config) {
 		c.Raft.MaxElectionTimeout, c.Raft.MeasureInterval = 3*time.Second, time.Second

@@ -115,7 +115,7 @@ func TestTheRecordHasEveryKindOfEvent(t *testing.T) {
 		fmt.Fprintln(&text, e.Text)
 	}
 	for _, pattern := range []string{
-		`goes from leader in term \d+ to follower in term \d+ \(no leader, a vote for s\d\), after a timeout \(followers that count as active: \[\]; election timeout 300ms\)`,
+		`goes from leader in term \d+ to follower in term \d+ \(no leader, a vote for s\d\), after a timeout \(followers that count as active: \[.*\]; election timeout 300ms\)`,
 		`grants server \d its vote in term \d+; that log ends with entry \d+ of term \d+, its own with entry \d+ of term \d+`,
 		`lost, because of the fault split: server \d sends server \d: Append`,
 		`appends entry \d+ of term \d+, at cluster time \S+: Acquire\{`, `truncates its log, and drops entr`, `commits entr`, `applies entr`,

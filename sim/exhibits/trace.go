@@ -16,7 +16,7 @@ func (e Exhibit) Traces() (broken, mended, twin *trace.Log) {
 	if e.Mends {
 		mended = e.trace(true)
 	}
-	config := e.twin.simulation(e.twin.plan(e.twin.dryRun))
+	config := e.twin.find().config
 	config.Trace = &trace.Options{Keep: true}
 	return broken, mended, sim.Run(config).Trace
 }

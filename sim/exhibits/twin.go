@@ -2,6 +2,8 @@ package exhibits
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"lockd/linearizability"
@@ -12,12 +14,13 @@ import (
 // twin is lockd in the simulation of package sim, under the faults of an exhibit. Nothing else goes wrong there, so all
 // trouble comes from these faults.
 type twin struct {
-	seed uint64
+	seed uint64 // is set by find
 	// plan returns the faults. Some must come at a certain moment, such as the grant of a lock, which a dry run finds.
 	plan func(dryRun) []plannedFault
 	// requiredProbes names the probes of the simulation that must have been hit; otherwise the faults made no
 	// difference.
 	requiredProbes []string
+	requiredWords  string // of the story
 }
 
 // dryRun runs the simulation with the first faults of a plan. Up to the next fault, the real run will be the same.
@@ -34,6 +37,7 @@ const (
 	servers  = 5
 	clients  = 6
 	twinTime = 25 * time.Second
+	maxSeeds = 30
 )
 
 // world returns the simulation with these faults.
@@ -55,19 +59,46 @@ func (t twin) dryRun(first []plannedFault) linearizability.History {
 	return sim.Run(config).History
 }
 
+// twinRun is one run of a twin.
+type twinRun struct {
+	config sim.Config
+	report sim.Report
+	story  story
+	err    error // see Twin
+}
+
+// find returns the run of the first seed in which the faults make a difference, or in which lockd fails. Whether a paused
+// holder goes on to write, for example, is drawn, so a fixed seed would stop showing that with some change of lockd.
+func (t twin) find() *twinRun {
+	for t.seed = 1; ; t.seed++ {
+		if r := t.run(); r.err == nil || r.report.Verdict != sim.Pass || t.seed == maxSeeds {
+			return r
+		}
+	}
+}
+
+func (t twin) run() *twinRun {
+	faults := t.plan(t.dryRun)
+	r := &twinRun{config: t.simulation(faults)}
+	told := r.config
+	told.Tell = r.story.hear
+	r.report = sim.Run(told)
+	r.story.gather(faults, r.report)
+	tells := func(l line) bool { return strings.Contains(l.sentence, t.requiredWords) }
+	if r.err = t.examine(r.report, faults); r.err == nil && !slices.ContainsFunc(r.story.lines, tells) {
+		r.err = fmt.Errorf("the story of lockd does not say %q", t.requiredWords)
+	}
+	return r
+}
+
 // Twin runs lockd under the faults of the exhibit. The error says that lockd failed, or that the faults made no
 // difference.
 func (e Exhibit) Twin(tell Tell) (sim.Report, error) {
-	faults := e.twin.plan(e.twin.dryRun)
-	config := e.twin.simulation(faults)
-	var told story
-	config.Tell = told.hear
-	report := sim.Run(config)
+	r := e.twin.find()
 	if tell != nil {
-		told.gather(faults, report)
-		told.read(tell)
+		r.story.read(tell)
 	}
-	return report, e.twin.examine(report, faults)
+	return r.report, r.err
 }
 
 // examine checks that the run passed, and that the faults made a difference.

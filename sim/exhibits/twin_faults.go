@@ -13,8 +13,8 @@ func seconds(s float64) schedule.Duration { return schedule.Duration(s * float64
 
 // stoppedHolder pauses four clients for longer than any lease, each just after it was granted a lock that others want.
 var stoppedHolder = twin{
-	seed:           2,
 	requiredProbes: []string{"a holder's session expires", "a client loses its session", "the resource refuses an old token"},
+	requiredWords:  "is refused",
 	plan: func(try dryRun) []plannedFault {
 		return atGrants(try, stop, stop, stop, stop)
 	},
@@ -22,7 +22,6 @@ var stoppedHolder = twin{
 
 // workersThatVanish pauses two holders, and crashes two.
 var workersThatVanish = twin{
-	seed:           7,
 	requiredProbes: []string{"a holder's session expires", "a client loses its session"},
 	plan: func(try dryRun) []plannedFault {
 		return atGrants(try, stop, crash, stop, crash)
@@ -69,7 +68,6 @@ func isShared(lock string) bool { return len(lock) == 1 }
 
 // lateDemands delays some of the clients' calls to the file until they have released the lock.
 var lateDemands = twin{
-	seed:           2,
 	requiredProbes: []string{"the resource refuses an old token"},
 	plan: func(dryRun) (faults []plannedFault) {
 		for number := uint64(8); number <= 80; number += 8 {
@@ -86,7 +84,6 @@ var lateDemands = twin{
 
 // leadersWithOtherClocks sets the clocks of all servers hours apart, and then kills one server after the other.
 var leadersWithOtherClocks = twin{
-	seed:           17,
 	requiredProbes: []string{"a leader is deposed"},
 	plan: func(dryRun) (faults []plannedFault) {
 		for server := 1; server <= servers; server++ {
@@ -108,7 +105,6 @@ var leadersWithOtherClocks = twin{
 // entriesThatReachFew lets only one other server hear each server in turn, so that what it writes as the leader reaches
 // two of five. Meanwhile clients crash.
 var entriesThatReachFew = twin{
-	seed:           3,
 	requiredProbes: []string{"a leader is deposed", "entries are cut from a log"},
 	plan: func(dryRun) (faults []plannedFault) {
 		for server := 1; server <= servers; server++ {
@@ -133,7 +129,6 @@ var entriesThatReachFew = twin{
 
 // serversWhoseClocksJump makes each server's clock jump by up to a minute, as in the exhibit, and more than once.
 var serversWhoseClocksJump = twin{
-	seed: 2,
 	plan: func(dryRun) (faults []plannedFault) {
 		for jump := 1; jump <= 2*servers; jump++ {
 			server, by := (jump-1)%servers+1, time.Duration(jump)*6*time.Second
@@ -150,7 +145,6 @@ var serversWhoseClocksJump = twin{
 
 // strayReleases sends releases a second time, often when another client holds the lock.
 var strayReleases = twin{
-	seed:           2,
 	requiredProbes: []string{"a release shows an old token"},
 	plan: func(dryRun) (faults []plannedFault) {
 		for number := uint64(5); number <= 40; number += 5 {
