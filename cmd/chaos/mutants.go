@@ -45,6 +45,8 @@ binary with the patches, without changing the sources, and runs seeds with one b
 A bug has escaped if half of the base seeds or more do not find it within --cpu, or if an oracle finds it that its
 patch does not name. The exit code is then 4.
 
+With --profile the search ignores what the patches name, and runs these profiles under all oracles, as for an unknown bug.
+
 With --correct the patches are changes that are no bugs, and each must pass --seeds runs under all oracles. The exit
 code is 4 if one fails.
 
@@ -58,8 +60,8 @@ If --only names daemon, transport or client, as in 'daemon/*', their mutants are
 			if err := cmp.Or(err, x.check(), makeTempDirAbsolute()); err != nil {
 				return err
 			}
-			if mode == "" || mode == "correct" || mode == "explore" {
-				x.Profiles = cmp.Or(g.Profiles, campaign.AllProfiles)
+			if mode == "" || mode == "correct" || mode == "explore" || mode == "profile" {
+				x.Profiles, x.Unaided = cmp.Or(g.Profiles, campaign.AllProfiles), mode == "profile"
 				return cancellable(command.OutOrStdout(), x.run)
 			}
 			g.adopt(&x, command.Flags())
@@ -110,6 +112,7 @@ var mutantsModes = []struct{ flag, allows string }{
 	{"report", "equivalent min jobs"},
 	{"explore", "correct dir only part changed time-limit turn jobs"},
 	{"correct", "dir only part changed profile from seeds time-limit turn jobs"},
+	{"profile", "dir only part changed from bases cpu time-limit turn jobs"},
 	{"", "dir only part changed from bases cpu time-limit turn shrink markdown pace jobs"},
 }
 

@@ -30,7 +30,7 @@ type generatedSearch struct {
 func (g *generatedSearch) addFlags(flags *pflag.FlagSet) {
 	flags.IntVar(&g.Count, "generate", 0, "generate this `number` of mutants instead of reading patches; --only then takes their IDs, and --cpu defaults to 45s")
 	flags.StringVar(&g.Seed, "sample", "1", "any `text`, such as a commit's hash, that decides which mutants are generated")
-	flags.StringVar(&g.Profiles, "profile", "", "run generated mutants or correct changes only in this comma-separated `list` of profiles (default: all)")
+	flags.StringVar(&g.Profiles, "profile", "", "run this comma-separated `list` of profiles (default: all for generated mutants and correct changes, and for other patches what they name)")
 	commandline.Accumulate(flags, "profile", commandline.SeparatedBy(","))
 	flags.BoolVar(&g.SkipTests, "skip-tests", false, "let generated mutants face only the simulator, and not the package tests")
 	flags.StringVar(&g.json, "json", "", "write each generated mutant with its result to this `file`, and update it after each result")

@@ -33,7 +33,8 @@ type Run struct {
 	Published Table         // says after how many seeds a search is in vain
 	Explore   []string      // flags of chaos explore, for one search each; they replace the searches that the patches name
 
-	Profiles string // for correct changes
+	Unaided  bool   // search in Profiles under all oracles, whatever the patches name
+	Profiles string // for that, and for correct changes
 	Seeds    uint64 // for each correct change
 
 	Report   func(Result) // is called when the search for a mutant is over, from several goroutines
@@ -57,6 +58,8 @@ func (r *Run) Search(ctx context.Context, folder string, mutants []Mutant) (resu
 	defer os.RemoveAll(scratch)
 	if len(r.Explore) > 0 {
 		mutants = inExplorer(mutants)
+	} else if r.Unaided {
+		mutants = unaided(mutants, r.Profiles)
 	}
 	shared := buildShared(ctx, root, scratch, mutants, r.Progress)
 	r.workloads = sync.OnceValue(func() map[string]program {
@@ -84,6 +87,16 @@ func (r *Run) Search(ctx context.Context, folder string, mutants []Mutant) (resu
 		}
 	}
 	return results, left, err
+}
+
+// unaided returns the patches as if each named these profiles and no oracle.
+func unaided(mutants []Mutant, profiles string) []Mutant {
+	mutants = slices.Clone(mutants)
+	for i := range mutants {
+		m := &mutants[i]
+		m.command, m.flags, m.oracles = "run", []string{"--profile", profiles}, nil
+	}
+	return mutants
 }
 
 // search runs one mutant.
@@ -192,20 +205,20 @@ func (s search) runSeeds(profiles string, from, seeds uint64) []string {
 // most bugs earlier would then hide whether those of the guarantees work.
 func (m Mutant) breaksGuarantee() bool {
 	early := []sim.Oracle{sim.TimeBound, sim.Reason, sim.Status, sim.Encoding, sim.Protocol}
-	return !slices.Contains(m.flags, objectstore.Profile.Name) &&
+	return m.oracles != nil && !slices.Contains(m.flags, objectstore.Profile.Name) &&
 		!slices.ContainsFunc(m.oracles, func(name string) bool { return slices.Contains(early, sim.Oracle(name)) })
 }
 
 // hangLimit is much longer than the CPU time of a search. A bug may also make a run stand still for ever.
 func (s search) hangLimit() limit { return limit{wall: 10 * max(s.CPULimit, shrinkTime)} }
 
-// judge reads what chaos has found with the patch. A bug is caught if its patch names the first oracle that fires, and
-// a correct change by any oracle.
+// judge reads what chaos has found with the patch. A bug is caught if its patch names the first oracle that fires, or
+// names none. A correct change is caught by any oracle.
 func (m Mutant) judge(found campaign.Summary) Detection {
 	d := Detection{Seeds: found.Seeds, CPU: found.CPU}
 	if len(found.Failed) > 0 {
 		d.failure = found.Failed[0]
-		d.Caught = m.correct || slices.Contains(m.oracles, d.failure.Oracle)
+		d.Caught = m.correct || m.oracles == nil || slices.Contains(m.oracles, d.failure.Oracle)
 	}
 	return d
 }
