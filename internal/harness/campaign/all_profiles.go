@@ -17,44 +17,52 @@ const AllProfiles = "all"
 // roundStep, so that fewer seeds are spread over it too.
 const round, roundStep = 61, 22
 
-// mix has the number of seeds that each profile gets in a round. Cheap profiles get more. Any change of this table
-// gives seeds other profiles.
-var mix = []struct {
+// share is the part of the mix that one profile has.
+type share struct {
 	profile string
-	weight  uint64
-}{
-	{sim.Default, 2},
-	{sim.Swarm, 2},
-	{sim.Calm, 1},
-	{sim.Thousand, 1},
-	{sim.Leases, 2},
-	{sim.BeyondClocks, 1},
-	{sim.BeyondDisks, 1},
-	{sim.Recovered, 1},
-	{sim.CatchUp, 1},
-	{sim.Slow, 1},
-	{sim.Disks, 1},
-	{sim.Far, 1},
-	{sim.Versions, 1},
-	{sim.MembersChange, 1},
-	{sim.Hold, 1},
-	{sim.Reinstalled, 1},
-	{sim.Limits, 1},
-	{sim.Rollbacks, 2},
-	{sim.Delayed, 1},
-	{sim.Bulk, 1},
-	{sim.Retuned, 2},
-	{sim.Orchestrated, 2},
-	{sim.Quiet, 1},
-	{sim.Crowded, 2},
-	{sim.Long, 1},
-	{sim.Repair, 2},
-	{sim.Revocations, 2},
-	{sim.Access, 2},
-	{sim.Shapes, 2},
-	{sim.Raft, 15},
-	{objectstore.Profile.Name, 6},
+	weight  uint64 // its seeds in a round
+	runs    uint64 // for each of them
 }
+
+// mix spends the time where mutants are found soonest (mutants/results.md). In cheap profiles a seed has several runs.
+// Any change of the weights gives seeds other profiles.
+var mix = []share{
+	{sim.Default, 1, 1},
+	{sim.Swarm, 8, 1},
+	{sim.Calm, 1, 1},
+	{sim.Thousand, 1, 1},
+	{sim.Leases, 3, 4},
+	{sim.BeyondClocks, 1, 1},
+	{sim.BeyondDisks, 1, 1},
+	{sim.Recovered, 1, 1},
+	{sim.CatchUp, 1, 1},
+	{sim.Slow, 1, 1},
+	{sim.Disks, 1, 1},
+	{sim.Far, 1, 1},
+	{sim.Versions, 1, 1},
+	{sim.MembersChange, 2, 1},
+	{sim.Hold, 2, 1},
+	{sim.Reinstalled, 1, 1},
+	{sim.Limits, 4, 1},
+	{sim.Rollbacks, 1, 3},
+	{sim.Delayed, 1, 1},
+	{sim.Bulk, 1, 1},
+	{sim.Retuned, 2, 3},
+	{sim.Orchestrated, 1, 3},
+	{sim.Quiet, 2, 1},
+	{sim.Crowded, 2, 2},
+	{sim.Long, 1, 1},
+	{sim.Repair, 1, 4},
+	{sim.Revocations, 3, 3},
+	{sim.Access, 1, 3},
+	{sim.Shapes, 3, 4},
+	{sim.Raft, 10, 40},
+	{objectstore.Profile.Name, 1, 40},
+}
+
+// runDistance lies between the seeds of the runs of one seed. It is a multiple of round, so each of them has the same
+// profile in the mix, and is a seed that replays by itself.
+const runDistance = round * 1_000_000_000_000
 
 // spread returns a number below n for a seed: the fractional part of seed times an irrational step, scaled to n. Such
 // numbers cover their range evenly in any stretch of seeds, and also in every k-th seed, which is what a shard runs.
@@ -65,20 +73,20 @@ func spread(seed, n uint64) uint64 {
 	return scaled
 }
 
-// mixedProfile returns the profile that a seed has under AllProfiles.
-func mixedProfile(seed uint64) string {
+// shareOf returns the share of the mix to which a seed belongs.
+func shareOf(seed uint64) share {
 	position, i := seed%round*roundStep%round, 0
 	for ; position >= mix[i].weight; i++ {
 		position -= mix[i].weight
 	}
-	return mix[i].profile
+	return mix[i]
 }
 
 // forSeed returns the options for a seed of the mix. A thousand clients cost half as much as the rest of a round, so
 // most rounds have fewer.
 func (o WorldOptions) forSeed(seed uint64) WorldOptions {
 	const fullSizeEvery = 37
-	o = o.inMix(mixedProfile(seed))
+	o = o.inMix(shareOf(seed).profile)
 	if o.Profile == sim.Thousand && (seed/round+1)%fullSizeEvery != 0 {
 		o.Clients, o.Duration = cmp.Or(o.Clients, 100), cmp.Or(o.Duration, 20*time.Second)
 	}
@@ -86,11 +94,12 @@ func (o WorldOptions) forSeed(seed uint64) WorldOptions {
 }
 
 // inMix returns the options for one profile of the mix. The simulator of objects has a single node, and all its oracles
-// check guarantees, so the options that choose among those don't apply to it.
+// check guarantees, so the options that choose among those don't apply to it. Nor is its duration shortened, because its
+// store may throttle all writes of a short run.
 func (o WorldOptions) inMix(profile string) WorldOptions {
 	o.Profile = profile
 	if profile == objectstore.Profile.Name {
-		o.Nodes = 0
+		o.Nodes, o.Duration = 0, max(o.Duration, objectstore.Profile.Duration)
 		if o.Judge == string(sim.Guarantees) {
 			o.Judge = ""
 		}

@@ -29,14 +29,15 @@ type Campaign struct {
 	began time.Time
 }
 
-// outcome is the result of one world. With twice it was run again, and differs tells whether the second run was another
-// one.
+// outcome is the result of a seed's last world. With twice it was run again, and differs tells whether the second run
+// was another one.
 type outcome struct {
-	position uint64 // among the seeds of the campaign, from 0
-	world    sim.Config
-	report   sim.Report
-	twice    bool
-	differs  bool
+	numberedSeed
+	earlier []outcome // the seed's other worlds, which have passed
+	world   sim.Config
+	report  sim.Report
+	twice   bool
+	differs bool
 }
 
 func (o outcome) failed() bool { return o.report.Verdict != sim.Pass || o.differs }
@@ -68,7 +69,7 @@ func (c *Campaign) Run(ctx context.Context, observe func(*Tally, *Failure)) Resu
 				continue
 			}
 			if o.report.Oracle == sim.Cancelled {
-				unfinished = append(unfinished, o.world.Seed)
+				unfinished = append(unfinished, o.seed)
 				continue
 			}
 			failure := t.add(o)
@@ -100,8 +101,7 @@ func (c *Campaign) outcomes(ctx context.Context, seeds <-chan numberedSeed, stop
 	for range c.Jobs {
 		workers.Go(func() {
 			for next := range seeds {
-				o := c.runSeed(ctx, c.WorldOf(next.seed))
-				o.position = next.position
+				o := c.runSeed(ctx, next)
 				if o.report.Oracle == Stalled {
 					stop(errors.New(string(Stalled)))
 				} else if c.StopAtFailure && o.failed() {
@@ -135,7 +135,10 @@ func inOrder(outcomes <-chan outcome) iter.Seq[outcome] {
 	}
 }
 
-type numberedSeed struct{ position, seed uint64 }
+type numberedSeed struct {
+	position uint64 // among the seeds of the campaign, from 0
+	seed     uint64
+}
 
 // seeds delivers seeds until all are taken or ctx ends. At a limit it ends ctx by stop, with the flag as the cause.
 // Each seed takes a slot in uncounted, until its run is counted.
@@ -175,7 +178,20 @@ func (c *Campaign) seeds(ctx context.Context, stop context.CancelCauseFunc, unco
 // shows in a single seed.
 const checkedTwice = 20
 
-func (c *Campaign) runSeed(ctx context.Context, world sim.Config) outcome {
+// runSeed runs the worlds of a seed until one fails.
+func (c *Campaign) runSeed(ctx context.Context, s numberedSeed) outcome {
+	var earlier []outcome
+	for run := uint64(0); ; run++ {
+		o := c.runAndCompare(ctx, c.WorldOf(s.seed+run*runDistance))
+		if o.failed() || run+1 == c.runsOf(s.seed) {
+			o.numberedSeed, o.earlier = s, earlier
+			return o
+		}
+		earlier = append(earlier, o)
+	}
+}
+
+func (c *Campaign) runAndCompare(ctx context.Context, world sim.Config) outcome {
 	o := outcome{world: world, report: c.Watch(ctx, c.RunWorld, world)}
 	if Interrupted(o.report) || !c.Twice && world.Seed%checkedTwice != 0 {
 		return o

@@ -27,10 +27,10 @@ func (c *Campaign) record(o outcome, f *Failure) error {
 	case c.Ledger == nil:
 		return nil
 	case f == nil:
-		return c.Ledger.Record(o.world.Seed, o.world.Profile, nil)
+		return c.Ledger.Record(o.seed, o.world.Profile, nil)
 	}
 	build := ThisBuild()
-	return c.Ledger.Record(f.Seed, f.Profile, &LedgerFailure{
+	return c.Ledger.Record(o.seed, f.Profile, &LedgerFailure{
 		Commit: build.Commit, GoVersion: build.GoVersion,
 		Seed: f.Seed, Profile: f.Profile, Verdict: f.Verdict, Oracle: f.Oracle, Message: f.Message, Command: f.Command,
 	})

@@ -9,7 +9,7 @@ import (
 
 // Discovery is a run that reached something which no earlier run of its campaign had reached.
 type Discovery struct {
-	Position uint64   `json:"position"` // among the runs, from 1
+	Position uint64   `json:"position"` // among the seeds, from 1
 	Run      string   `json:"run"`
 	Reached  []string `json:"reached"` // the names of probes, and of faults that took effect
 }

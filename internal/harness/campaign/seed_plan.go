@@ -70,16 +70,27 @@ func (p *SeedPlan) seed(n uint64) uint64 { return p.From + p.first + n*p.stride 
 
 // WorldOf is the world of a seed.
 func (p *SeedPlan) WorldOf(seed uint64) sim.Config {
-	count := uint64(len(p.options))
-	turn := seed % count
-	if p.MixesAll() {
-		turn = spread(seed, count) // so that each shard has each number of nodes
-	}
-	world, err := p.options[turn].World(seed)
+	world, err := p.optionsOf(seed).World(seed)
 	if err != nil {
 		panic(fmt.Sprintf("campaign: Check has accepted these options: %v", err))
 	}
 	return world
+}
+
+func (p *SeedPlan) optionsOf(seed uint64) WorldOptions {
+	count := uint64(len(p.options))
+	if p.MixesAll() {
+		return p.options[spread(seed, count)] // so that each shard has each number of nodes
+	}
+	return p.options[seed%count]
+}
+
+// runsOf returns how many runs a seed has. The seeds of these runs begin with it, and are runDistance apart.
+func (p *SeedPlan) runsOf(seed uint64) uint64 {
+	if p.optionsOf(seed).Profile != AllProfiles {
+		return 1
+	}
+	return shareOf(seed).runs
 }
 
 // MixesAll reports whether the list of profiles has AllProfiles.

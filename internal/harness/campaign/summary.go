@@ -59,6 +59,8 @@ type Summary struct {
 	EndedBy    string                `json:"ended_by,omitempty"`
 	Commit     string                `json:"commit"`
 	GoVersion  string                `json:"go_version"`
+	Shard      string                `json:"shard"`
+	From       uint64                `json:"from"`
 
 	Findings    []Finding        `json:"findings"`
 	Checks      []evidence.Check `json:"checks,omitempty"`
@@ -84,6 +86,7 @@ func (r Result) Summary() Summary {
 		Grants: r.Grants, Releases: r.Releases, Contended: r.Contended, ByShape: r.ByShape, Faults: faults, Probes: r.Probes,
 		Hash: fmt.Sprintf("%016x", r.Hash), Code: r.ExitCode(), NotRun: r.NotRun, EndedBy: r.EndedBy,
 		Commit: build.Commit, GoVersion: build.GoVersion,
+		Shard: fmt.Sprintf("%d/%d", r.Campaign.first+1, r.Campaign.stride), From: r.Campaign.From,
 		Findings: Findings(r.Failures), Checks: r.Checks, Discoveries: r.Discoveries,
 	}
 }

@@ -65,12 +65,28 @@ func newTally() *Tally { return &Tally{Probes: map[string]uint64{}} }
 
 // add counts an outcome, and returns its failure, or nil if the world passed.
 func (t *Tally) add(o outcome) *Failure {
-	r := o.report
 	t.Seeds++
-	t.Verdicts[r.Verdict]++
-	t.Simulated += r.Simulated
+	t.Verdicts[o.report.Verdict]++
 	if o.twice {
 		t.RunTwice++
+	}
+	p := t.profile(o)
+	for _, earlier := range o.earlier {
+		t.addRun(earlier, p)
+	}
+	if t.addRun(o, p); o.failed() {
+		return t.addFailure(o)
+	}
+	t.Passed++
+	p.Passed++
+	return nil
+}
+
+// addRun adds what one world has seen.
+func (t *Tally) addRun(o outcome, p *ProfileTally) {
+	r := o.report
+	t.Simulated += r.Simulated
+	if o.twice {
 		t.Simulated += r.Simulated
 	}
 	t.Events += r.Events
@@ -85,7 +101,6 @@ func (t *Tally) add(o outcome) *Failure {
 	t.Hash += r.Hash
 	t.addChecks(r.Evidence.Checks)
 	t.addDiscovery(o)
-	p := t.profile(o.world)
 	p.simulated += r.Simulated
 	for _, probe := range r.Probes {
 		t.Probes[probe.Name] += probe.Hits
@@ -93,12 +108,6 @@ func (t *Tally) add(o outcome) *Failure {
 	}
 	t.Faults.add(r.Faults)
 	p.Faults.add(r.Faults)
-	if o.failed() {
-		return t.addFailure(o)
-	}
-	t.Passed++
-	p.Passed++
-	return nil
 }
 
 func (f *FaultCounts) add(more [schedule.Faults]sim.Count) {
@@ -116,16 +125,16 @@ func (f *FaultCounts) Observed() (sum uint64) {
 	return sum
 }
 
-// profile counts the world for its profile.
-func (t *Tally) profile(world sim.Config) *ProfileTally {
-	i := slices.IndexFunc(t.Profiles, func(p *ProfileTally) bool { return p.Name == world.Profile })
+// profile counts the seed for its profile.
+func (t *Tally) profile(o outcome) *ProfileTally {
+	i := slices.IndexFunc(t.Profiles, func(p *ProfileTally) bool { return p.Name == o.world.Profile })
 	if i < 0 {
-		t.Profiles = append(t.Profiles, &ProfileTally{Name: world.Profile, First: world.Seed, Last: world.Seed, probes: map[string]uint64{}})
+		t.Profiles = append(t.Profiles, &ProfileTally{Name: o.world.Profile, First: o.seed, Last: o.seed, probes: map[string]uint64{}})
 		i = len(t.Profiles) - 1
 	}
 	p := t.Profiles[i]
 	p.Seeds++
-	p.First, p.Last = min(p.First, world.Seed), max(p.Last, world.Seed)
+	p.First, p.Last = min(p.First, o.seed), max(p.Last, o.seed)
 	return p
 }
 
