@@ -157,6 +157,7 @@ var (
 		"longer --election-timeout.", []string{"peer"}, nil)
 
 	streamsDesc = prometheus.NewDesc("lockd_client_streams", "Connect streams and framed connections that are open.", nil, nil)
+	relayedDesc = prometheus.NewDesc("lockd_relayed_open", "Calls and streams that this member is relaying to the leader. Each item of a batch counts.", nil, nil)
 	evictedDesc = prometheus.NewDesc("lockd_connections_evicted_total", "Connections that this process has closed to stay below its limits of open files and memory.", nil, nil)
 	heldDesc    = prometheus.NewDesc("lockd_connection_bytes", "Estimate of the memory that this process holds for connections of clients.", nil, nil)
 
@@ -198,6 +199,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	emit(rotFoundDesc, prometheus.CounterValue, found)
 	emit(rotHealedDesc, prometheus.CounterValue, healed)
 	emit(streamsDesc, prometheus.GaugeValue, uint64(d.clients.Streams()))
+	emit(relayedDesc, prometheus.GaugeValue, uint64(d.clients.Relayed()))
 	emit(evictedDesc, prometheus.CounterValue, connlimit.Process().Clients.Evictions()+connlimit.Process().Handshakes.Evictions())
 	emit(heldDesc, prometheus.GaugeValue, uint64(connlimit.Process().Clients.Memory()))
 	c.collectPeers(emit)

@@ -11,15 +11,16 @@ import (
 // watcher follows the events of some locks, and keeps a copy of their state. It calls the members directly, moves from
 // one to another, stalls, and now and then asks for the history of a lock. It stops at the healing.
 type watcher struct {
-	world  *world
-	number int
-	draws  draw.Draws
-	forms  forms
-	member *member
-	turn   uint64 // counts its calls: only the latest counts
-	next   server.Watch
-	copied lockmodel.Copy
-	saved  *bookmark // nil: none
+	world       *world
+	number      int
+	draws       draw.Draws
+	forms       forms
+	breaksEvery int // how many answers a stream lasts, on average
+	member      *member
+	turn        uint64 // counts its calls: only the latest counts
+	next        server.Watch
+	copied      lockmodel.Copy
+	saved       *bookmark // nil: none
 }
 
 // bookmark is an earlier position of a watcher, to which it may go back like a program that restarts from a file.
@@ -31,6 +32,7 @@ type bookmark struct {
 func (w *world) startWatchers() {
 	for number := range w.knobs.watchers {
 		r := &watcher{world: w, number: number, draws: draw.New(w.config.Seed, "watchers", number), forms: w.newForms("watchers", number)}
+		r.breaksEvery = draw.Pick(r.forms.Draws, 1, 3, 10)
 		r.begin()
 		r.move()
 		r.rest()
@@ -117,26 +119,32 @@ func (r *watcher) answered(turn uint64, answer server.Answer) {
 	}
 	if watched, is := answer.(server.Watched); is {
 		r.world.judge.CheckWatched(r.member, r.next, watched, &r.copied)
-		r.next = r.drawNext(watched)
+		if r.next = watched.Next; r.forms.oneIn(r.breaksEvery) && (!r.next.Listing || r.forms.oneIn(10)) {
+			r.reconnect(watched)
+			return
+		}
 	} else {
 		r.move()
 	}
 	r.rest()
 }
 
-// drawNext returns the call after an answer. Some are those of a new stream, whose reader has kept only the cursor
-// after its last event, or none if the present state was cut off.
-func (r *watcher) drawNext(watched server.Watched) server.Watch {
-	if !r.forms.oneIn(10) {
-		return watched.Next
+// reconnect opens a new stream at once, at the member that lags most. Its reader has kept only the cursor after its last
+// event, or none if the present state was cut off.
+func (r *watcher) reconnect(last server.Watched) {
+	r.next = server.Watch{Prefix: last.Next.Prefix, Limit: last.Next.Limit, From: last.Next.From}
+	if last.Next.Listing {
+		r.next.From = server.Cursor{}
+	} else if n := len(last.Events); n > 0 && !last.Synced {
+		r.next.From.Revision, r.next.From.Index = last.Events[n-1].Revision, last.Events[n-1].Index+1
 	}
-	next := server.Watch{Prefix: r.next.Prefix, Limit: r.next.Limit, From: watched.Next.From}
-	if watched.Next.Listing {
-		next.From = server.Cursor{}
-	} else if n := len(watched.Events); n > 0 && !watched.Synced {
-		next.From.Revision, next.From.Index = watched.Events[n-1].Revision, watched.Events[n-1].Index+1
+	for _, m := range r.world.members {
+		if m.Running() && m.server.Machine().Revision() < r.member.server.Machine().Revision() {
+			r.member = m
+		}
 	}
-	return next
+	r.turn++
+	r.world.after(millisecond, r.call)
 }
 
 func (r *watcher) askHistory(m *member) {

@@ -219,6 +219,14 @@ func (c *Clients) Withdraw() { c.health.Shutdown() }
 // Streams returns the number of open Connect streams and framed connections.
 func (c *Clients) Streams() int { return int(c.streams.Load()) }
 
+// Relayed returns the number of calls and streams that are being relayed to the leader. Each item of a batch counts.
+func (c *Clients) Relayed() int {
+	if c.relay == nil {
+		return 0
+	}
+	return int(c.relay.calls.Load() + c.relay.renewals.Load())
+}
+
 // Close sends the answers that the node has given, then ends the streams and the service. When ctx ends, it closes all
 // connections that are still open.
 func (c *Clients) Close(ctx context.Context) {

@@ -168,9 +168,7 @@ func (w *workload) slowDisk(f fault) {
 	if w.severity == harsh {
 		extra = upTo(f.draws, 100*ms, 800*ms)
 	}
-	release := w.cluster.turn.take()
-	defer w.members.Disk(raft.ID(f.Server)).Slow(extra)()
-	release()
+	defer w.disk(raft.ID(f.Server)).Slow(extra)()
 	f.last(fmt.Sprint("member ", f.Server), fmt.Sprintf("needs %v for an fsync", extra))
 }
 

@@ -18,7 +18,7 @@ type promise string
 
 const (
 	exclusion    promise = "exclusion"    // holders are apart, their tokens rise, and they learn of a loss in time
-	durability   promise = "durability"   // what any member has applied stays so
+	durability   promise = "durability"   // what any member has applied stays so, and what it calls durable is on its disk
 	keptLocks    promise = "kept-locks"   // without harsh faults no holder loses its lock, unless it is revoked
 	noIdleLock   promise = "no-idle-lock" // without harsh faults no wanted lock stands idle
 	fairness     promise = "fairness"     // a client's calls keep their order, and its backlog gets half of a quota
@@ -27,7 +27,8 @@ const (
 	trueAnswers  promise = "true-answers" // what is refused was not executed, each error has its cause, no query is stale
 	promptness   promise = "promptness"   // a call returns when its context ends
 	completeness promise = "completeness" // watches, histories and logs omit and repeat nothing without saying so
-	cleanClose   promise = "clean-close"  // no connection or call outlives its client or member; Run checks goroutines
+	rest         promise = "rest"         // without clients, each count of a member returns to zero, and all that it has begun ends
+	cleanClose   promise = "clean-close"  // no connection outlives its client or member; Run checks goroutines
 )
 
 func (w *workload) breaks(p promise, format string, arguments ...any) {

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -50,7 +49,7 @@ func TestTheProductUnderFaults(t *testing.T) {
 
 var mustReach = []string{
 	"lock", "lock again", "set", "session", "revoke", "release", "query", "history", "watch", "resumed watch", "close",
-	"acquire", "refused acquire", "/v1/hold", "/v2/hold", "backlog", "transfer", "removal",
+	"acquire", "refused acquire", "/v1/hold", "/v2/hold", "backlog", "transfer", "removal", "audit",
 }
 
 func describeFailure(s *simulation, failed *Run) string {
@@ -65,6 +64,7 @@ const (
 	// recoveryTime is how long anything may take when the faults are over. It exceeds the longest TTL of a client.
 	recoveryTime = 100 * time.Second
 	waiterQuota  = 8
+	segmentBytes = 32 << 10
 )
 
 type severity int
@@ -148,7 +148,7 @@ func (w *workload) configure(id raft.ID) {
 		}
 	}
 	c.PeerAddress, c.AwaitInit, c.Logger = layout.Peer, w.cluster != nil, slog.New(memberLog{w, id})
-	c.Limits = daemon.Limits{SnapshotBytes: w.snapshotBytes, SegmentBytes: 32 << 10}
+	c.Limits = daemon.Limits{SnapshotBytes: w.snapshotBytes, SegmentBytes: segmentBytes}
 	if w.fewCalls {
 		c.Limits.Calls, c.Limits.StreamCalls = 24, 6
 	}
@@ -192,7 +192,7 @@ func (w *workload) run() {
 	done := w.spawn(func() {
 		w.repeat(load, "callers",
 			busy.keepAnchor, busy.anyCall, busy.anyCall, busy.anyCall, busy.takeTurn, busy.takeTurn, busy.crowd, busy.grab,
-			busy.query, busy.watch, lone.keepAnchor, lone.takeTurn, w.comeAndGo, web.hold,
+			busy.query, busy.watch, lone.keepAnchor, lone.takeTurn, w.comeAndGo, web.auditDisk, web.hold,
 			web.acquire(lockNames...), web.acquire(lockNames...), web.acquire(anchor+busy.owner), web.acquire(anchor+lone.owner))
 	})
 	w.injectFaults(w.carryOut)
@@ -277,17 +277,7 @@ func (w *workload) shutDown() {
 	}
 	_ = w.operator.Close()
 	for id := raft.ID(1); id <= clusterSize; id++ {
-		for pause := 100 * ms; ; pause *= 2 {
-			bubble.Sleep(context.Background(), pause)
-			_, metrics := w.web().send(context.Background(), id, false, "GET /metrics", "")
-			lines := strings.Split(metrics, "\n")
-			if slices.Contains(lines, "lockd_calls_open 0") && slices.Contains(lines, "lockd_client_streams 0") {
-				break
-			} else if pause > recoveryTime {
-				w.breaks(cleanClose, "all clients are closed, and member %d has calls or streams", id)
-				return
-			}
-		}
+		w.web().awaitRest(id)
 	}
 	w.members.Stop()
 	w.checkDisconnected(w.memberHosts()...)

@@ -42,6 +42,15 @@ func (d *Disk) Halt(powerLoss bool) (resume func()) {
 	}
 }
 
+// AfterPowerLoss returns a copy of the disk that has lost power. The source draws what that takes.
+func (d *Disk) AfterPowerLoss(source rand.Source) wal.FS {
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	copied := d.inner.Clone(rand.New(source))
+	copied.Crash()
+	return copied
+}
+
 // Slow makes each fsync of the log take longer, until heal is called.
 func (d *Disk) Slow(extra time.Duration) (heal func()) {
 	d.extra.Add(int64(extra))

@@ -59,6 +59,10 @@ func describeViolation(log *trace.Log) (lines []Line) {
 		add("handling:", handled.Text)
 		lines[len(lines)-1].Event = v.Handling
 	}
+	if origin := log.Event(v.Origin); origin != nil {
+		add("rests on:", fmt.Sprintf("#%d at %.6f: %s", origin.Number, origin.At.Seconds(), origin.Text))
+		lines[len(lines)-1].Event = v.Origin
+	}
 	if len(v.Stack) > 0 && !isOfDrill(log) { // the last step of a drill has its stack
 		add("found in:", strings.Join(v.Stack[:min(maxFunctions, len(v.Stack))], " < "))
 	}

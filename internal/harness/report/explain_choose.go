@@ -80,6 +80,7 @@ func (c *chooser) offerEvents() {
 	for _, cause := range violation.Causes {
 		c.followCauses(cause, 0)
 	}
+	c.followCauses(log.Violation.Origin, 0)
 	c.followCauses(log.FirstSuppressed, 0)
 	c.lookBack(log.Focus(), topics)
 	if earlier := min(violation.Causes[0], violation.Causes[1]); earlier != 0 {

@@ -38,6 +38,7 @@ type Log struct {
 	spans     []*Span
 	number    uint64
 	current   ID
+	blamed    ID
 }
 
 // New returns an empty Log, or nil if options is nil. Tell receives the events that Options.Tell selects, each as a
@@ -187,6 +188,13 @@ func (l *Log) EndSpan(s *Span) {
 // Spans returns the spans in the order in which they were added.
 func (l *Log) Spans() []*Span { return l.spans }
 
+// Blame names the origin of the finding that an oracle is about to report. It may be called on a nil Log.
+func (l *Log) Blame(origin ID) {
+	if l != nil {
+		l.blamed = origin
+	}
+}
+
 // Fail records what an oracle has found. Without causes it follows from the current event.
 func (l *Log) Fail(v Violation, causes [2]ID) {
 	e := Event{Kind: Failed, Level: Outline, Causes: causes, Text: v.Oracle + ": " + v.Message}
@@ -195,13 +203,13 @@ func (l *Log) Fail(v Violation, causes [2]ID) {
 	} else if cause := l.Event(l.current); cause != nil {
 		e.Place = cause.Place
 	}
-	v.Event = l.Add(e)
+	v.Event, v.Origin = l.Add(e), l.blamed
 	l.Violation = &v
 }
 
 // NoteSuppressed records the first finding of an oracle that may not end the run. Later ones mostly follow from it.
 func (l *Log) NoteSuppressed(oracle, format string, arguments ...any) {
-	if l == nil || l.FirstSuppressed != 0 {
+	if l.Blame(0); l == nil || l.FirstSuppressed != 0 {
 		return
 	}
 	text := fmt.Sprintf("the oracle %s, which --oracle leaves out, finds: %s", oracle, fmt.Sprintf(format, arguments...))

@@ -8,6 +8,7 @@ import (
 
 	"lockd/raft"
 	"lockd/sim/internal/conduct"
+	"lockd/sim/internal/consensus"
 )
 
 // These oracles check what package raft promises to its caller. In a whole cluster the server is that caller, and the
@@ -68,7 +69,7 @@ func (m *member) checkOutput(before *raft.Status) {
 	}
 	for _, r := range out.Reads {
 		if committed := m.endRead(r.ID).committed; r.Index < committed || r.Index > m.status.Applied {
-			w.fail(Linearizable, "server %d serves a read at entry %d; it has applied entry %d, and entry %d was committed before the read began",
+			w.fail(string(consensus.Linearizable), "server %d serves a read at entry %d; it has applied entry %d, and entry %d was committed before the read began",
 				m.id, r.Index, m.status.Applied, committed)
 		}
 	}

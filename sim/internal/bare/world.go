@@ -15,7 +15,6 @@ import (
 
 // The oracles of this package, beside those of consensus and conduct. Package sim states what each one demands.
 const (
-	Linearizable = "linearizability"
 	StateMachine = "state-machine"
 	Liveness     = "liveness"
 	Reply        = "reply"

@@ -58,6 +58,7 @@ const (
 	Election     Oracle = "election-safety"
 	Completeness Oracle = "leader-completeness"
 	Matching     Oracle = "log-matching"
+	Linearizable Oracle = "linearizability"
 	Monotonic    Oracle = "monotonic"
 	Loyalty      Oracle = "loyalty"
 	Stability    Oracle = "stable-leader"

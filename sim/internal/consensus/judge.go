@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockd/internal/harness/trace"
 	"lockd/raft"
 	"lockd/sim/draw"
 	"lockd/sim/internal/environment"
@@ -38,6 +39,7 @@ type committedEntry struct {
 	term    raft.Term
 	time    time.Duration
 	content draw.Digest
+	event   trace.ID // in which it was first applied
 }
 
 // New returns the judge of a cluster that was just bootstrapped, and none of whose members has started.
@@ -97,6 +99,8 @@ type memberView struct {
 	toldToCampaign       raft.Term  // the last term whose leader told it to campaign
 	lacksSnapshot        bool       // it has lost its snapshot, and got no other one yet
 	removed              raft.Index // the entry as of which it believes it was removed
+	lastHeard            heardAcknowledgment
+	readRequests         [8]readRequest // its latest ones, by their numbers
 	// snapshotsSent is how much of a snapshot it has sent to each other member.
 	snapshotsSent map[raft.ID]snapshotOffset
 }
@@ -164,6 +168,7 @@ func (j *Judge) checkElected(m Member, term raft.Term) {
 	j.env.CountChecked(probe.LeaderLogs)
 	entries := m.Node().Entries(last)
 	if status.Last < last || len(entries) == 0 || entries[0].Term != j.at(last).term {
+		j.env.Log().Blame(j.at(last).event)
 		j.fail(Completeness, "server %d leads term %d without entry %d, which is committed", m.ID(), term, last)
 	}
 }
@@ -252,6 +257,7 @@ func (j *Judge) checkEntry(m Member, e *raft.Entry) {
 		j.env.CountChecked(probe.AppliedEntries)
 		first := j.at(e.Index)
 		if first.term != e.Term || first.content != content {
+			j.env.Log().Blame(first.event)
 			j.fail(Matching, "server %d applies another entry %d than was committed: of term %d, not %d", m.ID(), e.Index, e.Term, first.term)
 		}
 		return
@@ -259,7 +265,7 @@ func (j *Judge) checkEntry(m Member, e *raft.Entry) {
 	j.checkCommitQuorum(m, e)
 	j.noteMembership(m, e)
 	j.observer.Committed(e)
-	j.committed = append(j.committed, committedEntry{term: e.Term, time: e.Time, content: content})
+	j.committed = append(j.committed, committedEntry{term: e.Term, time: e.Time, content: content, event: j.env.Log().Current()})
 }
 
 // NoteForged notes that a member has been given a message that it must drop.

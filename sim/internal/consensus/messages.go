@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"lockd/internal/harness/trace"
 	"lockd/raft"
 	"lockd/sim/internal/probe"
 )
@@ -23,6 +24,9 @@ func (j *Judge) CheckSent(m Member, envelope raft.Envelope) {
 		j.checkLeasePromised(m, s)
 	case *raft.ReadIndex:
 		j.view(m).stickiness.promise.noteQuestion(s.Ask)
+		j.noteReadRequest(m, s)
+	case *raft.ReadIndexReply:
+		j.checkReadIndex(m, envelope.To, s)
 	case *raft.RolledBack:
 		j.checkRollbackAlarm(m, envelope.To, s)
 	case *raft.Append:
@@ -108,6 +112,9 @@ func (j *Judge) NoteReceived(m Member, envelope raft.Envelope) {
 	case *raft.Chunk:
 		l.heardFrom(envelope.From, s.Term >= node.Term(), m.Now())
 	case *raft.Appended:
+		if heard := &j.views[envelope.From-1].lastHeard; heard.Before(raft.Position{Index: s.Match, Term: s.Term}) {
+			*heard = heardAcknowledgment{raft.Position{Index: s.Match, Term: s.Term}, j.env.Log().Current()}
+		}
 		if had := &j.view(m).acknowledged[envelope.From-1]; s.Term == node.Term() && node.Role() == raft.Leader && j.views[envelope.From-1].rollback == nil && (had.term < s.Term || had.index < s.Match) {
 			*had = acknowledged{s.Term, s.Match, j.views[envelope.From-1].rollbacks}
 		}
@@ -174,7 +181,18 @@ func (j *Judge) checkCommitQuorum(m Member, e *raft.Entry) {
 			return
 		}
 	}
+	for place := range j.views {
+		if v := &j.views[place]; v.lastHeard.Term >= e.Term && v.lastHeard.Index >= e.Index && !v.countsAsHolding(e) {
+			j.env.Log().Blame(v.lastHeard.event)
+		}
+	}
 	j.fail(Durability, "entry %d of term %d is committed, and %s", e.Index, e.Term, missing)
+}
+
+// heardAcknowledgment is the highest acknowledgement of a member that another one has received.
+type heardAcknowledgment struct {
+	raft.Position          // with the term of the message
+	event         trace.ID // that sent it
 }
 
 // missingQuorum describes the half of a membership in which too few disks hold an entry; empty: there is none.

@@ -80,6 +80,7 @@ func (j *Judge) checkSoleHolder(t *Turn) {
 	j.env.CountChecked(probe.Beliefs)
 	for rival := range j.turns {
 		if rival != t && rival.Name == t.Name && j.turnRelies(rival) {
+			j.env.Log().Blame(rival.client.leaseEvent)
 			j.fail(Belief, "clients %d and %d both believe that they hold lock %s, under tokens %d and %d",
 				rival.client.number, t.client.number, t.Name, rival.Token, t.Token)
 		}
@@ -90,6 +91,7 @@ func (j *Judge) checkSoleHolder(t *Turn) {
 func (j *Judge) CheckExpired(id lockfsm.SessionID) {
 	for t := range j.turns {
 		if c := t.client; c.session != nil && c.session.ID() == id && j.turnRelies(t) {
+			j.env.Log().Blame(c.leaseEvent)
 			j.fail(Belief, "client %d believes that it holds lock %s, token %d, for %v more, but its session %d has expired",
 				c.number, t.Name, t.Token, c.session.Until()-c.Now(), id)
 		}
@@ -103,6 +105,7 @@ func (j *Judge) checkTicketGrantEnded(g Claim) {
 	}
 	for t := range j.allTickets {
 		if c := t.client; j.ticketRelies(t, g.ID()) {
+			j.env.Log().Blame(t.leaseEvent)
 			j.fail(Belief, "client %d counts on lock %s for %v more, but the grant of its ticket %d has ended",
 				c.number, g.Name, t.Deadline-c.Now(), t.Request.Ticket)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"lockd/client/session"
+	"lockd/internal/harness/trace"
 	"lockd/lockfsm"
 )
 
@@ -16,6 +17,7 @@ type sessionWatch struct {
 	config       session.Config
 	lease        lease
 	earlierLease lease        // before the last step
+	leaseEvent   trace.ID     // in which it got the lease
 	renewal      *clockTotals // of the renewal under way; nil: there is none
 
 	open     []*sentRequest   // that have no final answer yet
@@ -69,6 +71,7 @@ func (j *Judge) noteLease(c *Client, output *session.Output) {
 	c.earlierLease = c.lease
 	if until := c.session.Until(); until > c.lease.until {
 		j.checkLeaseExtended(c)
+		c.leaseEvent = j.env.Log().Current()
 		if c.lease.until = until; c.renewal != nil {
 			c.lease.totals, c.renewal = *c.renewal, nil
 		}

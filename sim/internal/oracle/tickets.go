@@ -93,7 +93,7 @@ func (j *Judge) askedTTL(hold server.Hold) time.Duration {
 
 // TicketHolds checks a ticket that has just got a lease by its last call against all others who count on its locks.
 func (j *Judge) TicketHolds(t *Ticket) {
-	t.totals = t.sent.totals
+	t.totals, t.leaseEvent = t.sent.totals, j.env.Log().Current()
 	for _, held := range t.Claims {
 		if j.holderOf(held.ID()) == nil {
 			j.checkTicketGrantEnded(held)

@@ -5,6 +5,7 @@ import (
 
 	"lockd/client/session"
 	"lockd/internal/harness/lockmodel"
+	"lockd/internal/harness/trace"
 	"lockd/lockfsm"
 	"lockd/raft"
 	"lockd/server"
@@ -147,7 +148,8 @@ type Ticket struct {
 	ServedSince     time.Duration // when it last turned to another member, or got a refusal
 	Deadline        time.Duration // the end of its lease, on the client's clock
 
-	client *Client
-	totals clockTotals // of the call that the lease counts from
-	sent   sentHold    // the last call
+	client     *Client
+	totals     clockTotals // of the call that the lease counts from
+	leaseEvent trace.ID    // in which it got the lease
+	sent       sentHold    // the last call
 }
