@@ -34,6 +34,7 @@ func init() {
 		YieldAtLimits:    func(m *Mutex) { m.yieldsAlways = true },
 		AwaitRoomForSet:  (*Client).awaitRoomForSet,
 		NoticeExpiry:     (*Client).noticeExpiry,
+		Sessions:         (*Client).openSessions,
 		Connections: func(c *Client) (all []grpc.ClientConnInterface) {
 			for _, l := range c.links[:len(c.endpoints)] {
 				all = append(all, l.connection)
@@ -60,12 +61,15 @@ func (a *attempt) report(step clienthook.Step, reason error) {
 	}
 }
 
+func (c *Client) openSessions() []*Session {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	return slices.Collect(maps.Keys(c.sessions))
+}
+
 // noticeExpiry implements clienthook.Hooks.NoticeExpiry.
 func (c *Client) noticeExpiry() (lost []uint64, open bool) {
-	c.mutex.Lock()
-	sessions := slices.Collect(maps.Keys(c.sessions))
-	c.mutex.Unlock()
-	for _, s := range sessions {
+	for _, s := range c.openSessions() {
 		s.step(session.Timeout{})
 		if s.reason() != nil && s.ID() != 0 {
 			lost = append(lost, s.ID())

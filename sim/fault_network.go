@@ -15,7 +15,11 @@ func (n *nemesis) slowLink(a *attack) bool {
 	}
 	a.recordMember()
 	a.recordDuration()
-	if n.delayLeader(a) || n.starve(a, w.members[to]) {
+	if n.delayLeader(a) {
+		return true
+	}
+	if w.config.drawsProduction() && a.draws.Chance(draw.Million/3) {
+		n.starve(w.members[to], a.lasts)
 		return true
 	}
 	w.TellFault("messages from server %d to server %d are slow for %v", a.member.id, to+1, a.lasts)
@@ -23,18 +27,14 @@ func (n *nemesis) slowLink(a *attack) bool {
 	return true
 }
 
-// starve sometimes lets a member hear heartbeats and get no entries, as on a path that drops large packets. It knows
+// starve lets a member hear heartbeats and get no entries, as on a path that drops large packets. It knows
 // its leader and looks healthy, while its state gets older.
-func (n *nemesis) starve(a *attack, m *member) bool {
+func (n *nemesis) starve(m *member, lasts time.Duration) {
 	w := n.world
-	if !w.config.drawsProduction() || !a.draws.Chance(draw.Million/3) {
-		return false
-	}
-	w.TellFault("no entries or snapshots reach server %d for %v", m.id, a.lasts)
+	w.TellFault("no entries or snapshots reach server %d for %v", m.id, lasts)
 	for from := range w.members {
-		w.Network.NarrowPeer(from, m.place, w.Now()+a.lasts)
+		w.Network.NarrowPeer(from, m.place, w.Now()+lasts)
 	}
-	return true
 }
 
 func (n *nemesis) slowClient(a *attack) bool {

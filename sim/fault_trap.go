@@ -6,6 +6,7 @@ import (
 
 	"lockd/raft"
 	"lockd/schedule"
+	"lockd/server"
 	"lockd/sim/draw"
 	"lockd/sim/internal/cluster"
 )
@@ -29,6 +30,7 @@ const (
 	jointCommitted
 	repairingLog
 	clearingSession
+	watcherAhead
 	windows
 )
 
@@ -44,6 +46,7 @@ var windowNames = [windows]string{
 	jointCommitted:        "it knows that its joint membership is committed",
 	repairingLog:          "its log is being repaired",
 	clearingSession:       "it leads, and a session ends in steps",
+	watcherAhead:          "a watcher resumes within the first entry that it lacks",
 }
 
 // Passing implements cluster.Service.
@@ -83,6 +86,14 @@ func (m *member) enter(entered window) {
 	}
 	m.trapSite.RecordOccurred()
 	d, victim := m.trapSite.Draws(), m
+	if entered == watcherAhead {
+		w.TellFault("a trap for server %d strikes when %s", m.id, windowNames[entered])
+		w.CountObserved(schedule.Trap)
+		lasts := server.ProgressInterval + w.nemesis.drawOutage(d)
+		w.nemesis.starve(m, lasts)
+		m.starvedUntil = w.Now() + lasts
+		return
+	}
 	if other := cmp.Or(m.Status().Transfer, m.Status().Leader); (d.Chance(draw.Million/3) || entered == jointCommitted) && other != 0 {
 		victim = w.members[other-1]
 	}

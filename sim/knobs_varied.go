@@ -90,6 +90,7 @@ func (k *knobs) drawLaterFaults(d draw.Draws) {
 		k.traps[armed] = d.Chance(draw.Million / 3)
 	}
 	k.traps[clearingSession] = !k.traps[campaigning] // one more draw would change the runs of kept schedules
+	k.traps[watcherAhead] = true
 }
 
 // quietFaults are those of which a quiet run has one at a time. The first ones hit a single member.

@@ -27,9 +27,10 @@ type member struct {
 	strikeSite, muteSite, trapSite environment.Site
 	garbleSites                    garbleSites
 
-	core        bool       // in the majority that heals
-	staysBroken bool       // after the healing
-	sentThrough raft.Index // where the last Append for it has ended
+	core         bool          // in the majority that heals
+	staysBroken  bool          // after the healing
+	sentThrough  raft.Index    // where the last Append for it has ended
+	starvedUntil time.Duration // a trap also takes the entries that are already on their way to it
 	program
 
 	// Of the present process. A member that is down has a nil server.
@@ -196,6 +197,9 @@ func (m *member) Decode(e environment.Event) (raft.Envelope, bool) {
 		return envelope, false // the message was meant for an earlier binary, and is lost with that connection
 	}
 	must(err)
+	if sent, is := envelope.Message.(*raft.Append); is && len(sent.Entries) > 0 && m.world.Now() < m.starvedUntil && !m.world.Healed() {
+		return envelope, false
+	}
 	envelope.Incarnation = e.SenderIncarnation
 	m.garble(e, &envelope)
 	return envelope, m.Running() // the forged message may have led to a write that failed

@@ -32,7 +32,7 @@ type bookmark struct {
 func (w *world) startWatchers() {
 	for number := range w.knobs.watchers {
 		r := &watcher{world: w, number: number, draws: draw.New(w.config.Seed, "watchers", number), forms: w.newForms("watchers", number)}
-		r.breaksEvery = draw.Pick(r.forms.Draws, 1, 3, 10)
+		r.breaksEvery = draw.Pick(r.forms.Draws, 2, 2, 10)
 		r.begin()
 		r.move()
 		r.rest()
@@ -78,8 +78,15 @@ func (r *watcher) call() {
 	if d.Chance(draw.Million / 8) {
 		r.askHistory(w.members[d.Below(len(w.members))])
 	}
-	if m := r.member; m.Running() && !m.Paused() {
-		r.giveUpAfter(draw.Pick(d, 100*millisecond, 2*server.ProgressInterval, 2*server.ProgressInterval))
+	r.ask(draw.Pick(d, 100*millisecond, patientWatch, patientWatch))
+}
+
+// patientWatch is a timeout within which a member must answer.
+const patientWatch = 2 * server.ProgressInterval
+
+func (r *watcher) ask(timeout time.Duration) {
+	if m := r.member; m.Running() && !m.Paused() && !r.world.Healed() {
+		r.giveUpAfter(timeout)
 		turn := r.turn
 		m.submit(&call{request: r.next, answered: func(answer server.Answer) { r.answered(turn, answer) }})
 		return
@@ -129,8 +136,8 @@ func (r *watcher) answered(turn uint64, answer server.Answer) {
 	r.rest()
 }
 
-// reconnect opens a new stream at once, at the member that lags most. Its reader has kept only the cursor after its last
-// event, or none if the present state was cut off.
+// reconnect opens a new stream at once: from the leader at the member that lags most, and otherwise at the leader. Its
+// reader has kept only the cursor after its last event, or none if the present state was cut off.
 func (r *watcher) reconnect(last server.Watched) {
 	r.next = server.Watch{Prefix: last.Next.Prefix, Limit: last.Next.Limit, From: last.Next.From}
 	if last.Next.Listing {
@@ -138,13 +145,26 @@ func (r *watcher) reconnect(last server.Watched) {
 	} else if n := len(last.Events); n > 0 && !last.Synced {
 		r.next.From.Revision, r.next.From.Index = last.Events[n-1].Revision, last.Events[n-1].Index+1
 	}
-	for _, m := range r.world.members {
-		if m.Running() && m.server.Machine().Revision() < r.member.server.Machine().Revision() {
-			r.member = m
-		}
+	if leader := r.world.leader(); leader != nil && leader != r.member {
+		r.member = leader
+	} else {
+		r.member = r.world.laggard(r.member)
+	}
+	if from := r.next.From; from.Revision == uint64(r.member.Status().Last)+1 && from.Index > 0 && !r.world.Healed() {
+		r.member.enter(watcherAhead)
 	}
 	r.turn++
-	r.world.after(millisecond, r.call)
+	r.world.after(0, func() { r.ask(patientWatch) })
+}
+
+// laggard returns the member with the shortest log, among a given one and all that run.
+func (w *world) laggard(shortest *member) *member {
+	for _, m := range w.members {
+		if m.Running() && m.Status().Last < shortest.Status().Last {
+			shortest = m
+		}
+	}
+	return shortest
 }
 
 func (r *watcher) askHistory(m *member) {

@@ -24,14 +24,14 @@ func TestWrongLocksAreDescribed(t *testing.T) {
 		proxied   bool
 	}{
 		"none":                {"unguarded", "lockd's too", true},
-		"no-expiry":           {"crash", "Give the lock, and each place in its queue, an expiry", false},
+		"no-expiry":           {"crash", "lacks an expiry", false},
 		"no-renewal":          {"renewal unguarded", "its lease is not renewed", false},
-		"release-by-name":     {"late-unlock unguarded", "has released the lock of the next one", false},
+		"release-by-name":     {"late-unlock unguarded", "around the late unlock", false},
 		"restarting-counter":  {"unguarded tokens", "one counter that survives restarts", false},
-		"local":               {"exclusion unguarded", "the lock is local to a process", false},
+		"local":               {"exclusion unguarded", "the lock may be local to a process", false},
 		"late-expiry":         {"crash network unguarded", "an expiry", true},
 		"late-token":          {"unguarded tokens", "in the same atomic step as the grant", true},
-		"release-after-check": {"late-unlock unguarded", "has released the lock of the next one", true},
+		"release-after-check": {"late-unlock network unguarded", "around the late unlock", true},
 	} {
 		t.Run(flaw, func(t *testing.T) {
 			redis := start(t, servers.Installed(service.Redis))
@@ -40,9 +40,6 @@ func TestWrongLocksAreDescribed(t *testing.T) {
 			flags := []string{seed(0), crashing(t, redis)}
 			if want.proxied {
 				flags = append(flags, proxying(redis.Endpoints...)...)
-			}
-			if flaw == "late-expiry" {
-				flags = append(flags, "--clients=60") // or the round may end before the one message that convicts it
 			}
 			answers, output := try(t, driver, flags...)
 			t.Log(output)

@@ -64,6 +64,18 @@ func (c *Copy) currentClients() []*client.Client {
 	return c.clients
 }
 
+// isInJeopardy reports whether at most a third is left of any lease of the copy.
+func (c *Copy) isInJeopardy() bool {
+	for _, one := range c.currentClients() {
+		for _, s := range hooks.Sessions(one) {
+			if s.State() == client.StateJeopardy {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 func (c *Copy) nextLoss() <-chan struct{} {
 	c.run.mutex.Lock()
 	defer c.run.mutex.Unlock()

@@ -9,8 +9,6 @@ import (
 	"lockd/schedule"
 )
 
-var ShrinkTime = &shrinkTime
-
 // Search returns the description of the first failure, without shrinking or saving it, or "".
 func Search(t *testing.T, body func(*Run), options ...Option) string {
 	if failed := newSimulation(t, body, options).search(); failed != nil {

@@ -20,19 +20,19 @@ import (
 	"lockd/schedule"
 )
 
-// The effort that shrinking may take.
-var (
-	shrinkRuns = 100
-	shrinkTime = 10 * time.Second
-)
+// shrinkRuns is how many schedules shrinking may try. A limit in real time would depend on how busy the machine is.
+const shrinkRuns = 100
 
 // inexactReplays is how often a saved schedule runs if the order of goroutines differs each time.
 const inexactReplays = 5
 
 // explain shrinks and saves a failure, and returns its description.
 func (s *simulation) explain(found *Run) string {
-	small := s.shrink(found)
+	small, limit := s.shrink(found)
 	text := fmt.Sprintf("seed %d fails with %d of its %d faults:\n%s\n", found.Seed(), len(small.ending().Faults), len(found.plan.Faults), small.describe())
+	if limit != "" && len(small.ending().Faults) > 1 {
+		text += fmt.Sprintf("Shrinking has stopped %s, so the failure may need fewer faults.\n", limit)
+	}
 	if path, err := s.save(small.plan); err != nil {
 		text += fmt.Sprintf("The schedule was not saved: %v\n", err)
 	} else {
@@ -41,14 +41,15 @@ func (s *simulation) explain(found *Run) string {
 	return text + s.command(fmt.Sprintf("CLIENTTEST_SEED=%d ", found.Seed()))
 }
 
-// shrink returns the smallest run found that fails in the same check.
-func (s *simulation) shrink(found *Run) *Run {
+// shrink returns the smallest run found that fails in the same check, and the limit that has ended the search, if any.
+func (s *simulation) shrink(found *Run) (smallest *Run, limit string) {
 	if s.t.Failed() || found.plan.Clients == 0 { // further runs would tell nothing
-		return found
+		return found, ""
 	}
 	smallest, began := found, time.Now()
-	effort := schedule.Effort{Runs: shrinkRuns, Enough: func() bool { return time.Since(began) > shrinkTime }}
-	schedule.Shrink(found.plan, found.ending(), effort, func(plan schedule.Schedule) schedule.Ending {
+	deadline, hasDeadline := s.t.Deadline() // at which go test would end the process, and lose the failure
+	isLate := func() bool { return hasDeadline && time.Since(began) > time.Until(deadline) }
+	shrunk := schedule.Shrink(found.plan, found.ending(), schedule.Effort{Runs: shrinkRuns, Enough: isLate}, func(plan schedule.Schedule) schedule.Ending {
 		if plan.Nodes != found.plan.Nodes || plan.Clients != found.plan.Clients {
 			return schedule.Ending{}
 		}
@@ -59,7 +60,13 @@ func (s *simulation) shrink(found *Run) *Run {
 		smallest = r
 		return r.ending()
 	})
-	return smallest
+	switch {
+	case shrunk.Minimal:
+		return smallest, ""
+	case shrunk.Runs < shrinkRuns:
+		return smallest, "halfway to the test's -timeout"
+	}
+	return smallest, fmt.Sprintf("after %d runs", shrinkRuns)
 }
 
 // runWith repeats a failed run with other faults. It keeps the duration, because a test may demand a minimum of work.

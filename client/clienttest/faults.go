@@ -204,16 +204,22 @@ func (f fault) crashHolder() {
 }
 
 func (f fault) resume(a *aim) {
+	pause, end := context.WithTimeout(f.ctx, time.Duration(f.Lasts))
+	defer end()
 	var grantEnd <-chan struct{}
 	if f.run.shortPauses {
-		grantEnd = a.grantEnd // a client notices a loss before the servers grant the lock again
+		grantEnd = a.grantEnd
+		f.run.spawn(func() {
+			for !a.victim.isInJeopardy() && bubble.Sleep(pause, lockfsm.MinTTL/20) {
+			}
+			end()
+		})
 	}
 	select {
 	case <-grantEnd:
 		time.Sleep(time.Nanosecond) // so that the contexts which were derived from that of the lock have ended too
 	case <-a.overtaken:
-	case <-time.After(time.Duration(f.Lasts)):
-	case <-f.ctx.Done():
+	case <-pause.Done():
 	}
 	f.run.story.highlight("%s goes on", a.victim.name())
 	f.run.release(a)

@@ -63,6 +63,17 @@ func TestUnguardedProgramsPassWithShortPauses(t *testing.T) {
 	}
 }
 
+// Such a program is right as long as each pause leaves it the time for one turn.
+func TestAProgramThatFinishesItsWritesPassesWithShortPauses(t *testing.T) {
+	t.Parallel()
+	finishing := func(ctx context.Context, c *clienttest.Copy, _ *fence.Guard, operation func()) error {
+		bubble.Sleep(context.Background(), 300*time.Millisecond)
+		return unchecked(context.WithoutCancel(ctx), c, nil, operation)
+	}
+	test := func(t *clienttest.Run) { counter(checkingContext, finishing)(t, false) }
+	clienttest.Simulate(t, test, clienttest.ShortPauses(), clienttest.Seeds(8))
+}
+
 // The context of Do reads the clock. One that was derived from it ends only when other goroutines have run.
 func TestAProgramWithADerivedContextPassesWithShortPauses(t *testing.T) {
 	t.Parallel()

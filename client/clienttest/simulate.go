@@ -2,10 +2,12 @@ package clienttest
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"maps"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
@@ -35,9 +37,9 @@ func Duration(ofFaults time.Duration) Option { return func(s *simulation) { s.du
 // the function. It also starts again if it returns early without Finish, as a program may after it has lost its lock.
 func Crashes() Option { return func(s *simulation) { s.crashes = true } }
 
-// ShortPauses leaves out pauses beyond a lease, for a resource that can't check tokens. A pause then ends before the
-// lock passes on, and so does the delay of a request whose caller has lost the lock, or of an SQL or HTTP request whose
-// context has ended. A pass says nothing about longer pauses and delays, which only a guard makes safe.
+// ShortPauses leaves out pauses beyond a lease, for a resource that can't check tokens. A pause then ends while a
+// third of the lease is left. A request arrives at once if its caller loses the lock, and so does an SQL or HTTP request
+// whose context ends. A pass says nothing about longer pauses and delays, which only a guard makes safe.
 func ShortPauses() Option { return func(s *simulation) { s.shortPauses = true } }
 
 type simulation struct {
@@ -47,6 +49,8 @@ type simulation struct {
 	faults       []schedule.Fault              // that a saved schedule may have
 	first, seeds uint64
 	duration     time.Duration
+
+	heldUp, expectsCalls bool // in any run of the search
 }
 
 // Simulate calls body once for each seed, in a new bubble of testing/synctest with a new cluster. The body sets up its
@@ -56,7 +60,8 @@ type simulation struct {
 // The first run that fails ends the test. Simulate removes the faults that the failure does not need, prints what
 // happened, and saves the schedule in testdata/clienttest/ under the test's name. The schedules there run before all
 // seeds, as regression tests. The test also fails if no lock was lost or contended in any run. If no fault has hit a
-// call, it logs that, or fails if it uses Crashes, ShortPauses, Copy.Connector or Copy.RoundTripper.
+// call, it fails if it uses Crashes, ShortPauses, Copy.Connector or Copy.RoundTripper. Otherwise it logs a warning, which
+// go test shows only with -v, and chaos test always.
 //
 // Under go test, a seed repeats the faults but not the order of goroutines. Under chaos test it repeats the whole run.
 func Simulate(t *testing.T, body func(t *Run), options ...Option) {
@@ -70,6 +75,32 @@ func Simulate(t *testing.T, body func(t *Run), options ...Option) {
 	s.replaySaved()
 	if failed := s.search(); failed != nil {
 		t.Fatal(s.explain(failed))
+	}
+	s.checkCallsHeldUp()
+}
+
+func (s *simulation) checkCallsHeldUp() {
+	s.t.Helper()
+	const noCalls = "clienttest: no call was held up in any run, so a late write would not be found. Does the program " +
+		"reach its resource through Copy.Call, Connector, RoundTripper or Store while it holds a lock?"
+	switch {
+	case s.heldUp:
+	case s.expectsCalls || s.crashes || s.shortPauses:
+		s.t.Error(noCalls)
+	default:
+		s.warn(noCalls)
+	}
+}
+
+// warn also tells chaos test, because go test hides the log of a test that passes.
+func (s *simulation) warn(text string) {
+	s.t.Helper()
+	s.t.Log(text)
+	if directory := os.Getenv("CLIENTTEST_WARNINGS"); directory != "" {
+		warning := fmt.Sprintf("%s in %s: %s", s.t.Name(), packageDirectory, text)
+		if err := os.WriteFile(filepath.Join(directory, rand.Text()), []byte(warning), 0o600); err != nil {
+			s.t.Error(err)
+		}
 	}
 }
 
@@ -123,7 +154,7 @@ func (s *simulation) setting(variable string, otherwise uint64) uint64 {
 // search returns the first run that fails, or nil.
 func (s *simulation) search() *Run {
 	s.t.Helper()
-	exercised, heldUp, expectsCalls := false, false, s.crashes || s.shortPauses
+	exercised := false
 	for i := range s.seeds {
 		r := s.runOrSkip(schedule.Schedule{Seed: s.first + i, Profile: profile, Nodes: clusterSize, Duration: schedule.Duration(s.duration)})
 		s.t.Logf("seed %d: %s", r.Seed(), r.summary())
@@ -134,18 +165,11 @@ func (s *simulation) search() *Run {
 			return r
 		}
 		exercised = exercised || r.holdings.losses+r.holdings.contended > 0
-		heldUp, expectsCalls = heldUp || r.heldUp.Load() > 0, expectsCalls || r.expectsCalls.Load()
+		s.heldUp, s.expectsCalls = s.heldUp || r.heldUp.Load() > 0, s.expectsCalls || r.expectsCalls.Load()
 	}
 	if !exercised {
 		s.t.Error("clienttest: no lock was lost or contended in any run, so nothing was tested. Do the copies use " +
 			"their own clients, and take locks within the Duration?")
-	}
-	const noCalls = "clienttest: no call was held up in any run, so a late write would not be found. Does the program " +
-		"reach its resource through Copy.Call, Connector, RoundTripper or Store while it holds a lock?"
-	if !heldUp && expectsCalls {
-		s.t.Error(noCalls)
-	} else if !heldUp {
-		s.t.Log(noCalls)
 	}
 	return nil
 }

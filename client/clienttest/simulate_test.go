@@ -40,7 +40,6 @@ func TestScenario(t *testing.T) {
 		},
 	}[os.Getenv(scenario)]
 	if body != nil {
-		*clienttest.ShrinkTime = time.Hour // the machine may be busy
 		options := []clienttest.Option{clienttest.Seeds(3)}
 		if os.Getenv(scenario) == "no calls" {
 			options = append(options, clienttest.Crashes())

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -69,8 +70,24 @@ func goTest(ctx context.Context, out io.Writer, arguments []string) error {
 	}
 	test := exec.Command("go", slices.Concat([]string{"test"}, flags, arguments)...)
 	test.Stdout, test.Stderr = out, stderr()
-	test.Env = append(os.Environ(), "GOTMPDIR="+directory) // so that nothing remains if it is killed
+	warnings, err := os.MkdirTemp(directory, "warnings-")
+	if err != nil {
+		return harnessError{err}
+	}
+	defer printWarnings(warnings)
+	// With GOTMPDIR nothing remains if it is killed.
+	test.Env = append(os.Environ(), "GOTMPDIR="+directory, "CLIENTTEST_WARNINGS="+warnings)
 	return awaitTests(ctx, test)
+}
+
+// printWarnings prints what clienttest has written, one file for each warning.
+func printWarnings(directory string) {
+	files, _ := os.ReadDir(directory) // it has just been made
+	for _, file := range files {
+		if text, err := os.ReadFile(filepath.Join(directory, file.Name())); err == nil {
+			warn("%s", text)
+		}
+	}
 }
 
 func awaitTests(ctx context.Context, test *exec.Cmd) error {

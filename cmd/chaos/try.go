@@ -57,7 +57,7 @@ The command fails if a required answer is no, and is inconclusive if one was not
 		return errors.New(tryout.NewRedactor(os.Args...).Redact(explainFlag(command, err).Error()))
 	})
 	flags := command.Flags()
-	flags.DurationVar(&t.TTL, "ttl", 3*time.Second, "the lease that drivers are to ask for, at least 1s; a round takes about 20 times as long, and 40 with --proxy")
+	flags.DurationVar(&t.TTL, "ttl", 3*time.Second, "the lease that drivers are to ask for, at least 1s; a round takes about 20 times as long, and 40 or more with --proxy")
 	flags.DurationVar(&t.Duration, "duration", 0, "go on after the first round until this time is over")
 	flags.Uint64Var(&t.Seed, "seed", 1, "seed of the faults")
 	flags.StringArrayVar(&t.Faults, "fault", nil, "a shell `command` that breaks the lock's servers, and returns when they work again; may be repeated")
@@ -139,10 +139,13 @@ func (t *lockTrial) run(ctx context.Context, out io.Writer) error {
 	}
 	defer os.RemoveAll(directory)
 	processes := &tryout.Processes{Driver: t.driver, Servers: t.servers, Directory: directory, Redactor: t.Redactor}
-	t.System, t.Progress = processes, func(situation string) { meter.Set("%s", situation) }
+	t.System, t.Progress = processes, func(status string) { meter.Set("%s", status) }
+	t.FirstNo = func(question, situation string) {
+		fmt.Fprintf(stderr(), "%s: no, found when %s\n", question, situation)
+	}
 	result, err := tryout.Run(ctx, t.Config)
 	d := t.describe(result)
-	if slices.ContainsFunc(result.Answers, func(a tryout.Answer) bool { return a.No > 0 && !a.IsInherent() }) {
+	if slices.ContainsFunc(result.Answers, func(a tryout.Answer) bool { return a.No > 0 && !a.IsPlain() }) {
 		var unkept error
 		if d.Logs, unkept = processes.KeepLogs(); unkept != nil {
 			warn("the drivers' logs were not kept: %v", unkept)

@@ -56,7 +56,7 @@ func notesOf(result tryout.Result) (notes []string) {
 		notes = append(notes, "Locks of different names exclude each other, so situations ran one at a time, with fewer samples.")
 	}
 	if result.Skipped > 0 {
-		notes = append(notes, fmt.Sprintf("The round had no time for %s; --duration plays more.", counted(result.Skipped, "further situation")))
+		notes = append(notes, fmt.Sprintf("To save time, the round has left out %s of situations that it has played; --duration plays more.", counted(result.Skipped, "repetition")))
 	}
 	if result.Discarded > 0 {
 		notes = append(notes, fmt.Sprintf("chaos itself stood still in %s, which did not count.", counted(result.Discarded, "situation")))
@@ -66,17 +66,7 @@ func notesOf(result tryout.Result) (notes []string) {
 
 // printAnswers prints the remarks with their evidence, a table of all answers, and what they mean.
 func printAnswers(out io.Writer, answers tryout.Answers, d tried) {
-	for _, a := range answers {
-		switch {
-		case a.IsInherent():
-			fmt.Fprintf(out, "%s: no. %s\n\n", a.Name, a.Remark)
-		case a.Remark != "":
-			for _, line := range evidenceOf(a) {
-				fmt.Fprintln(out, line.Text)
-			}
-			fmt.Fprintf(out, "  %s\n\n", strings.Join(wrap(a.Remark, 90), "\n  "))
-		}
-	}
+	printRemarks(out, answers)
 	for _, a := range answers {
 		fmt.Fprintln(out, strings.TrimSpace(fmt.Sprintf("%-12s %-58s %-4s %s", a.Name, a.Text, a.Word(), samplesOf(a))))
 	}
@@ -86,6 +76,29 @@ func printAnswers(out io.Writer, answers tryout.Answers, d tried) {
 	}
 	for _, sentence := range slices.Concat(d.Notes, d.Summary) {
 		fmt.Fprintln(out, strings.Join(wrap(sentence, 110), "\n"))
+	}
+}
+
+// printRemarks prints each remark once, under the evidence of all answers that have it.
+func printRemarks(out io.Writer, answers tryout.Answers) {
+	said := map[string]bool{"": true}
+	for _, first := range answers {
+		if said[first.Remark] {
+			continue
+		}
+		said[first.Remark] = true
+		for _, a := range answers {
+			if a.Remark != first.Remark {
+				continue
+			}
+			if a.IsPlain() {
+				a.Evidence = nil
+			}
+			for _, line := range evidenceOf(a) {
+				fmt.Fprintln(out, line.Text)
+			}
+		}
+		fmt.Fprintf(out, "  %s\n\n", strings.Join(wrap(first.Remark, 90), "\n  "))
 	}
 }
 

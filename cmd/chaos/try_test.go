@@ -7,12 +7,14 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/campaign"
+	"lockd/internal/harness/report"
 	"lockd/internal/harness/testtune"
 	"lockd/internal/harness/tryout"
 )
@@ -134,4 +136,16 @@ func TestTheManualShowsTheDriverThatIsTested(t *testing.T) {
 	require.NoError(t, err)
 	_, code, _ := strings.Cut(string(driver), "\n\n")
 	require.Contains(t, string(page), code)
+}
+
+func TestEachRemarkIsPrintedOnceAndAPlainNoWithoutEvidence(t *testing.T) {
+	question := func(name string) *tryout.Question { return tryout.Questions[slices.Index(questionNames(), name)] }
+	evidence := []report.Line{{Text: "a line"}}
+	var out strings.Builder
+	printRemarks(&out, tryout.Answers{
+		{Question: question("exclusion"), No: 1, Remark: "Twice.", Evidence: evidence},
+		{Question: question("unguarded"), No: 1, Remark: "Plain.", Evidence: evidence},
+		{Question: question("outage"), No: 1, Remark: "Twice.", Evidence: evidence},
+	})
+	require.Equal(t, "exclusion: no\na line\noutage: no\na line\n  Twice.\n\nunguarded: no\n  Plain.\n\n", out.String())
 }

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"lockd/sim"
+	"lockd/sim/objectstore"
 )
 
 func TestTheMixHasEveryProfileThatMustPass(t *testing.T) {
@@ -77,4 +79,33 @@ func TestASeedOfTheMixIsTheSameRunByItself(t *testing.T) {
 func TestAnOptionMustSuitEveryProfileOfTheMix(t *testing.T) {
 	p := SeedPlan{WorldOptions: WorldOptions{Judge: string(sim.Revocation)}, Profiles: AllProfiles, Seeds: 1, Shard: "1/1"}
 	require.ErrorContains(t, p.Check(), `no oracle "revocation" in the profile raft`)
+}
+
+func TestAFailureInALaterRunOfASeedIsNamedSoThatItReplays(t *testing.T) {
+	seed := uint64(1)
+	for shareOf(seed).profile != sim.Raft {
+		seed++
+	}
+	var ran []sim.Config
+	c := Campaign{
+		SeedPlan: *planned(t, SeedPlan{Profiles: AllProfiles, From: seed, Seeds: 1}), Jobs: 1, Calibrate: func() error { return nil },
+		RunWorld: func(world sim.Config) sim.Report {
+			if ran = append(ran, world); world.Seed == seed+2*runDistance {
+				return sim.Report{Verdict: sim.Unsafe, Oracle: sim.Election, Events: 1}
+			}
+			return sim.Report{Verdict: sim.Pass, Events: 1}
+		},
+	}
+	summary := c.Run(t.Context(), func(*Tally, *Failure) {}).Summary()
+	require.Len(t, ran, 3)
+	require.Equal(t, []uint64{1, 0, 3}, []uint64{summary.Seeds, summary.Passed, summary.Events})
+	require.Equal(t, fmt.Sprint("raft/", ran[2].Seed), summary.Failed[0].Run)
+	require.Equal(t, sim.Raft, c.WorldOf(summary.Failed[0].Seed).Profile, "all/SEED replays it too")
+	require.Equal(t, "1/1", summary.Shard)
+	require.Equal(t, seed, summary.From)
+}
+
+func TestAShortDurationLeavesObjectsTheTimeToWrite(t *testing.T) {
+	options := WorldOptions{Duration: 10 * time.Second}.inMix(objectstore.Profile.Name)
+	require.Equal(t, objectstore.Profile.Duration, options.Duration)
 }

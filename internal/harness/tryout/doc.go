@@ -9,6 +9,8 @@
 //   - In random ones, clients lock and unlock two names at drawn times, with and without faults (random.go).
 //   - With a proxy before the servers, a fault hits each message of each operation in turn (messages.go, link.go).
 //
+// The findings of all groups then become the answers. No yes may contradict any of them (conclusion.go).
+//
 // One goroutine sees everything that a group does. A holder's answer counts against it only if it can't have been given
 // before the other holder's, so it does not matter how late an answer is read (oracle.go). What does depend on time is
 // covered by another rule: a situation during which this process stood still is discarded and repeated.

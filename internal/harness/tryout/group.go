@@ -53,7 +53,6 @@ var errStuck = errors.New("a client hangs")
 
 // newGroup takes its clients from the idle ones.
 func (r *run) newGroup(s situation) *group {
-	r.Progress(s.name)
 	if r.Serial {
 		r.shareName()
 	}

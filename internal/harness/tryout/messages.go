@@ -209,14 +209,15 @@ func (g *group) useOnce(c *client) {
 // a proxied server for the addresses of the others.
 func (g *group) connect(c *client) bool {
 	g.useOnce(c)
-	link, before := c.link, c.link.sent()
-	g.useOnce(c)
-	g.lock.story = story{}
-	isProxied := link.sent()-before >= 2 // one for the lock, and one for the unlock
-	if !isProxied {
-		g.remark(network, bypassed)
+	for range 3 { // a library may send its unlock in the background, or with its next request
+		link, before := c.link, c.link.sent()
+		if g.useOnce(c); link.sent()-before >= 2 { // one for the lock, and one for the unlock
+			g.lock.story = story{}
+			return g.ctx.Err() == nil
+		}
 	}
-	return isProxied && g.ctx.Err() == nil
+	g.find(Answer{Question: network, Remark: bypassed, void: true})
+	return false
 }
 
 // recover checks that the victim of a fault can use the lock again, and leaves it free. If the fault has hit its

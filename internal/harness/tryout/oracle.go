@@ -22,6 +22,7 @@ type oracle struct {
 	blames     *Question            // the question about the situation's faults
 	work       func() time.Duration // draws how long a new holder keeps the lock; nil: until it is told
 	convicted  bool                 // what follows a violation says nothing new
+	twoHolders bool                 // that violation
 	tokensFall bool                 // so they say nothing about holders
 	progress   time.Duration        // when the last lock or unlock was answered
 }
@@ -185,6 +186,7 @@ func (g *group) convictOfLowToken(c *client, claimed time.Duration) {
 }
 
 func (g *group) convictOfTwoHolders(c, rival *client) {
+	g.twoHolders = true
 	g.find(c.lock.no(unguarded, lostUpdate))
 	earlier, later := c, rival
 	if rival.holding != nil && rival.lock == c.lock && rival.holding.From < c.holding.From {

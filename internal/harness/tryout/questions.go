@@ -61,8 +61,9 @@ func (a Answer) Word() string {
 	return "not tested"
 }
 
-// IsInherent reports whether the answer is a no that every lock with a lease gets.
-func (a Answer) IsInherent() bool { return a.Question == unguarded && a.No > 0 }
+// IsPlain reports whether the answer is a no that needs no evidence: every lock with a lease gets it, or every lock
+// without tokens.
+func (a Answer) IsPlain() bool { return a.No > 0 && (a.Question == unguarded || a.Remark == noTokens) }
 
 func (a *Answer) add(seen Answer) {
 	if seen.Remark != "" && (a.No == 0 || seen.Unsafe && !a.Unsafe) {
@@ -92,60 +93,67 @@ func (all Answers) add(found ...Answer) {
 	}
 }
 
-// What each no means, and what to do about it.
+// What each no means. A run sees only what the drivers say, so whatever follows the first sentence is worded as a guess.
 const (
-	notExclusive = "A second client got the lock long before the first one's TTL was over. If that nearly always happens, " +
-		"the lock is local to a process, or all processes use one owner ID. Otherwise checking and taking it are not " +
-		"one atomic step, an unlock lets in both a waiter and a newcomer, or its lease is far shorter than --ttl."
-	unnoticedExpiry = "The lock passed on, and its running holder did not notice. A holder must count its lease on its " +
-		"own clock, from the sending of the last renewal that succeeded, and stop when that time is over."
-	notRenewed = "A running holder lost the lock, so its lease is not renewed, or too late. Renew it in the background, " +
-		"or keep all work far shorter than the TTL."
-	notRenewedAgain = "This client held the lock during the servers' fault, and no longer renews its leases. An error " +
-		"must not end the thread or the timer that renews."
-	lostOnArrival = "After a long wait, a client lost the lock as soon as it was granted. Count the lease from the " +
-		"attempt that succeeded, and not from the first one."
-	lostEarly = "A holder said that it had lost the lock long before its TTL was over, without a fault and without another " +
-		"holder. Check that no timer or renewal of an earlier grant acts on the next one."
+	notExclusive = "A second client got the lock long before the first one's TTL was over. If that nearly always " +
+		"happens, the lock may be local to a process, or all processes may use one owner ID. Otherwise, " +
+		"perhaps checking and taking it are not one atomic step, an unlock lets in both a waiter and a " +
+		"newcomer, or its lease is far shorter than --ttl."
+	unnoticedExpiry = "The lock passed on, and its running holder did not notice. Perhaps the holder does not count its " +
+		"lease on its own clock, from the sending of the last renewal that succeeded."
+	notRenewed = "A running holder lost the lock. Probably its lease is not renewed, or too late. If so, renew it in " +
+		"the background, or keep all work far shorter than the TTL."
+	notRenewedAgain = "This client held the lock during the servers' fault, and lost a later one. Perhaps an error has " +
+		"ended the thread or the timer that renews."
+	lostOnArrival = "After a long wait, a client lost the lock as soon as it was granted. Perhaps it counts the lease " +
+		"from its first attempt, and not from the one that succeeded."
+	lostEarly = "A holder said that it had lost the lock long before its TTL was over, without a fault and without " +
+		"another holder. Perhaps a timer or a renewal of an earlier grant acts on the next one."
 	notJudged     = "A fault can't be blamed for anything while the lock has two holders without one."
-	notHandedOver = "A client hangs, although nobody should hold the lock. Check that an unlock releases it, that " +
-		"the unlock of a lost lock is not retried for ever, and that waiters can't miss their wakeup."
-	notReleased = "After each unlock, the lock stayed taken for more than half its TTL. It seems that an unlock releases " +
-		"nothing, and that the lease runs out instead."
-	noExpiry = "A client that died blocks the lock. Give the lock, and each place in its queue, an expiry that a living " +
-		"client renews. If they have one, set --ttl to it, and check that waiters don't extend it."
+	notHandedOver = "A client hangs, although nobody should hold the lock. Perhaps an unlock does not release it, the " +
+		"unlock of a lost lock is retried for ever, or a waiter has missed its wakeup."
+	notReleased = "After each unlock, the lock stayed taken for more than half its TTL. Perhaps an unlock releases " +
+		"nothing, and the lease runs out instead."
+	noExpiry = "A client that died blocks the lock. Perhaps the lock, or a place in its queue, lacks an expiry. If " +
+		"they have one, set --ttl to it, and check that waiters don't extend it."
 	unnoticedPause = "After a pause, as by garbage collection or a VM migration, the client works beside the next holder. " +
-		"It should compare the end of its lease with the clock at each check, and not wait for a timer. Even then a " +
-		"pause may come just after the check, so the resource must check a fencing token."
-	resumedGrant = "After a pause, the client says that it still holds the lock, although another has had it meanwhile. A " +
-		"renewal that finds the lock gone must not take it again."
-	racedInPause = "While clients were paused, two held the lock. If a pause outlasted the lease, the client should " +
-		"compare its end with the clock at each check. Otherwise taking or releasing the lock is not one atomic step."
-	releasedByName = "A former holder has released the lock of the next one. Store a unique ID with each grant, and " +
-		"compare it and delete the lock in one atomic step."
-	racedForStaleLock = "After a client's death, two clients took the lock. Finding a lock stale and replacing it must be " +
-		"one atomic step, or the slower waiter removes the lock of the faster one."
-	trustsMessages = "A late or lost message gave the lock two holders, or took it from a healthy one. Each request must " +
-		"check the owner and change the lock in one atomic step. A client must count its lease from the sending of a " +
-		"request, and stop when that time is over, also while it waits for an answer."
-	lostWithMessage = "A client hangs after a message was late or lost. A request may have taken effect although it " +
-		"failed, so its retry must recognise its own lock or place in the queue. An unlock must stop the renewals even if " +
-		"it fails, and a waiter must look at the lock again after it has subscribed."
+		"Perhaps it waits for a timer, and does not compare the end of its lease with the clock at each " +
+		"check. Even then a pause may come just after the check, so the resource must check a fencing token."
+	resumedGrant = "After a pause, the client says that it still holds the lock, although another has had it meanwhile. " +
+		"Perhaps a renewal that finds the lock gone takes it again."
+	racedInPause = "While clients were paused, two held the lock. If a pause outlasted the lease, the client may not " +
+		"compare its end with the clock at each check. Otherwise, perhaps taking or releasing the lock is not " +
+		"one atomic step."
+	releasedByName = "A holder lost the lock around the late unlock of a former one. Perhaps the unlock does not compare a " +
+		"unique ID of the grant and delete the lock in one atomic step. If it does, look at what else the " +
+		"former holder sends, such as a late renewal."
+	racedForStaleLock = "After a client's death, two clients took the lock. Perhaps finding a lock stale and replacing it are " +
+		"not one atomic step, so that the slower waiter removes the lock of the faster one."
+	trustsMessages = "A late or lost message gave the lock two holders, or took it from a healthy one. Perhaps a request " +
+		"does not check the owner and change the lock in one atomic step. Or the client may count its lease " +
+		"from an answer instead of its request, or go on beyond the lease while it waits for an answer."
+	lostWithMessage = "A client hangs after a message was late or lost. Perhaps a failed request has taken effect, and its " +
+		"retry does not recognise its own lock or place in the queue. Or the renewals may go on after a " +
+		"failed unlock, or a waiter may not look at the lock again after it has subscribed."
 	bypassed = "Situations were left out, because the driver's lock did not go through its proxies. Its command or " +
-		"environment must have each address exactly as --proxy has it, and the library must not learn others from the servers."
-	outranked = "A client says that it holds the lock, although a token at least as high as its own has been granted. " +
-		"Either it has missed the end of its lease, or tokens are not drawn in the same atomic step as the grant."
+		"environment must have each address exactly as --proxy has it, and the library must not learn others " +
+		"from the servers."
+	unfinished = "The run has ended before faults had hit each message."
+	outranked  = "A client says that it holds the lock, although a token at least as high as its own has been granted. " +
+		"Perhaps it has missed the end of its lease, or tokens are not drawn in the same atomic step as the " +
+		"grant."
 	lostUpdate = "As with every lease, lockd's too, only a fencing token or a version protects the resource."
 	noTokens   = "The driver reports no tokens. If the service has a number that rises with each grant, such as a " +
 		"revision, report that. Otherwise make each write conditional on the version that was read."
-	fallingToken = "A token was not above all earlier ones, so a resource would refuse a current holder, or admit a former " +
-		"one. Draw tokens in the same atomic step as the grant, from one counter that survives restarts."
+	fallingToken = "A token was not above all earlier ones, so a resource would refuse a current holder, or admit a " +
+		"former one. Perhaps tokens are not drawn in the same atomic step as the grant, or not from one " +
+		"counter that survives restarts."
 	admittedLate = "The late write passed the check, because the next holder's token was not higher."
-	forgotten    = "The lock was granted twice within its TTL: the servers forgot the holder, or ended the lock with its " +
-		"connection. Make grants durable before they are acknowledged, or keep a restarted server down for a TTL, or " +
-		"let the resource refuse the former holder."
-	notExclusiveAgain = "After the servers were back, two clients held the lock. Check that an error does not make a " +
-		"client fall back to a local lock, or stop its renewals."
-	notRecovered = "A client hangs after the fault. Check that the command of --fault leaves the servers running, and " +
-		"that clients time out and reconnect."
+	forgotten    = "The lock was granted twice within its TTL. Probably the servers forgot the holder, or ended the lock " +
+		"with its connection. If so, make grants durable before they are acknowledged, or keep a restarted " +
+		"server down for a TTL, or let the resource refuse the former holder."
+	notExclusiveAgain = "After the servers were back, two clients held the lock. Perhaps an error makes a client fall back to " +
+		"a local lock, or stop its renewals."
+	notRecovered = "A client hangs after the fault. Perhaps the command of --fault does not leave the servers running, " +
+		"or clients don't time out and reconnect."
 )

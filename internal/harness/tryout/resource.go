@@ -62,7 +62,7 @@ func (g *group) read(c *client) {
 	case l.reads > 0 && (c.token == 0) != (l.highest == 0):
 		g.abort(c.Failure("reports a token for only some grants; tokens begin at 1"))
 	case c.token == 0:
-		g.judge(tokens, false, noTokens)
+		g.find(Answer{Question: tokens, No: 1, Unsafe: true, Remark: noTokens})
 	case c.token <= l.highest && !g.believes(c):
 		return // an old grant has arrived late
 	case c.token <= l.highest:

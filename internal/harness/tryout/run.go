@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	mathrand "math/rand/v2"
 	"runtime"
 	"slices"
@@ -25,7 +26,8 @@ type Config struct {
 	Seed     uint64
 	TTL      time.Duration
 	Duration time.Duration // after which no situation begins, except those of the first round
-	Progress func(situation string)
+	Progress func(status string)
+	FirstNo  func(question, situation string) // is told of the first no to each question, except those that are IsPlain
 }
 
 // MinClients is the size of a group that plays a scripted situation.
@@ -36,7 +38,7 @@ type Result struct {
 	Answers   Answers
 	Played    int  // situations
 	Discarded int  // situations in which this process stood still
-	Skipped   int  // situations for which the first round had no time
+	Skipped   int  // repetitions of situations, for which the first round had no time
 	Serial    bool // locks of different names exclude each other, so only one group could play at a time
 	Log       *trace.Log
 }
@@ -46,7 +48,7 @@ var ErrStalls = errors.New("chaos itself stood still in every attempt at a situa
 
 const (
 	maxAttempts = 5  // at one situation
-	roundTTLs   = 40 // after this many TTLs, a round begins only its essential situations
+	roundTTLs   = 40 // after this many TTLs, a round begins no repetitions
 )
 
 // run hands situations and idle clients to groups, and collects their findings.
@@ -58,8 +60,11 @@ type run struct {
 	logging  sync.Mutex    // guards the Log, which all groups write
 	starting chan struct{} // limits how many drivers start at once, because that takes CPU time from the holders
 
-	idle        []*client
-	underFaults Answers // from the oracle, which may blame a fault only if the lock works without one
+	idle         []*client
+	underFaults  Answers // from the oracle, which may blame a fault only if the lock works without one
+	sideFindings []sideFinding
+	announced    []*Question // to FirstNo
+	playedRound  bool        // the first one, with each of its messages
 }
 
 // Run tries a lock. With an error, the result has what was found until then.
@@ -107,6 +112,7 @@ func (r *run) playRound(ctx context.Context, first bool) error {
 		defer func(skipped int) { r.Skipped = skipped }(r.Skipped)
 	}
 	err := r.playAll(ctx, r.drawRound(first), deadline)
+	r.playedRound = r.playedRound || err == nil
 	for _, command := range r.Faults {
 		if err == nil && r.Answers.of(recovery).No == 0 && (first || r.Log.Now() < r.Duration) {
 			r.killAll(r.idle[MinClients:]) // their broken connections would spoil later situations
@@ -137,6 +143,7 @@ func (r *run) playAll(ctx context.Context, queue []situation, deadline time.Dura
 		default:
 			g := r.newGroup(queue[0])
 			queue, playing = queue[1:], playing+1
+			r.Progress(fmt.Sprintf("%d situations played, %d or more to come: %s", r.Played, len(queue)+playing, g.situation.name))
 			go func() {
 				g.perform(ctx)
 				ended <- g
@@ -160,39 +167,15 @@ func (r *run) collect(g *group) ([]situation, error) {
 	if g.err == nil {
 		r.Played++
 	}
-	r.Answers.add(g.found...)
-	r.underFaults.add(g.foundUnderFaults...)
+	r.keepFindings(g)
+	for i := range g.sequels {
+		g.sequels[i].essential = g.situation.essential
+	}
 	return g.sequels, g.err
 }
 
-// conclude withdraws the answers that the run as a whole does not support, and says why others are missing.
-func (r *run) conclude() {
-	if r.Answers.of(exclusion).Remark != notExclusive {
-		r.Answers.add(r.underFaults...)
-	} else {
-		r.withdrawWhatNeedsExclusion()
-	}
-	if !r.Proxied {
-		r.Answers.of(network).Remark = "Name the lock's servers with --proxy, so that faults can hit each message."
-	}
-	if len(r.Faults) == 0 {
-		r.Answers.of(outage).Remark = "Name a command that breaks and repairs the servers with --fault."
-	}
-	r.demandAllFaults()
-}
-
-func (r *run) withdrawWhatNeedsExclusion() {
-	for _, a := range r.underFaults {
-		if a.Yes+a.No > 0 {
-			r.Answers.add(Answer{Question: a.Question, Remark: notJudged, void: true})
-		}
-	}
-	if r.Answers.of(tokens).Remark != noTokens { // simultaneous grants arrive in any order
-		*r.Answers.of(tokens), *r.Answers.of(fencing) = Answer{Question: tokens}, Answer{Question: fencing}
-	}
-}
-
-// drawRound begins with one of each situation, so that even a slow lock gets all answers. Further samples follow.
+// drawRound begins with one of each situation. The first round plays these however long that takes, because a yes must
+// not rest on what was left out. Repetitions follow.
 func (r *run) drawRound(first bool) []situation {
 	groups := r.Clients / MinClients
 	if r.Serial {
@@ -201,13 +184,15 @@ func (r *run) drawRound(first bool) []situation {
 	round := slices.Concat(scriptedSituations(), r.randomSituations())
 	shuffle(r.draws, round)
 	var rest []situation
-	for i, s := range round {
-		round[i].essential = first
+	for _, s := range round {
 		rest = append(rest, slices.Repeat([]situation{s}, max(0, s.samples*groups/8-1))...)
 	}
 	shuffle(r.draws, rest)
 	if r.Proxied {
-		rest = append(messageSituations(r.draws), rest...)
+		round = append(round, messageSituations(r.draws)...)
+	}
+	for i := range round {
+		round[i].essential = first
 	}
 	return append(round, rest...)
 }

@@ -18,7 +18,7 @@ import (
 )
 
 func fake(flaws string, faults ...string) Config {
-	return Config{System: &fakeSystem{flaws: flaws, locks: map[string]lease{}}, Clients: 6, Faults: faults, TTL: ttl, Progress: func(string) {}}
+	return Config{System: &fakeSystem{flaws: flaws, locks: map[string]lease{}}, Clients: 6, Faults: faults, TTL: ttl, Progress: func(string) {}, FirstNo: func(_, _ string) {}}
 }
 
 // runRepeatably lets all drivers start at once. Otherwise Go's scheduler would decide which of them wait.
@@ -65,16 +65,16 @@ func TestEachFlawChangesOnlyItsOwnAnswers(t *testing.T) {
 		{"slow-restarts", "100ms", "unguarded", "", ""},
 		{"queues", "2s", "unguarded", "", ""},             // a paused waiter reports an old grant
 		{"stops-late", "100ms", "unguarded", "pause", ""}, // its answer is written before the pause
-		{"retakes asks-server", "100ms", "pause unguarded", "", "must not take it again|While clients were paused|A client says"},
+		{"retakes asks-server", "100ms", "pause unguarded", "", "takes it again|While clients were paused|A client says"},
 		{"queues counts-from-receipt", "100ms", "pause unguarded", "", `holds the lock\n(After a pause|While|A client says)`},
 		{"believes", "100ms", "pause unguarded", "", "holds the lock\n(After a pause|While clients were paused)"},
 		{"believes", "5s", "pause unguarded outage", "", unnoticedExpiry},
 		{"no-expiry", "100ms", "crash", "renewal pause late-unlock unguarded fencing", "(?s)is killed.*within 15s\nA client that died"},
 		{"no-renewal", "100ms", "renewal unguarded", "", notRenewed},
 		{"no-renewal believes", "100ms", "exclusion renewal pause unguarded outage", "", unnoticedExpiry},
-		{"release-by-name", "100ms", "late-unlock unguarded", "", "unlocks\n.*is granted.*\nA former holder"},
+		{"release-by-name", "100ms", "late-unlock unguarded", "", "unlocks\n.*is granted.*\nA holder lost"},
 		{"late-unlock-hangs", "100ms", "handover unguarded", "late-unlock", `has not answered "unlock"`},
-		{"restarting-counter", "100ms", "unguarded tokens", "", `(?s)the fault begins.*token 1,.*token \d\d+ was granted before`},
+		{"restarting-counter", "100ms", "unguarded tokens", "fencing", `(?s)the fault begins.*token 1,.*token \d\d+ was granted before`},
 		{"one-token", "100ms", "unguarded tokens fencing", "", admittedLate},
 		{"no-tokens", "100ms", "unguarded tokens", "fencing", noTokens},
 		{"local", "100ms", "exclusion unguarded", withoutExclusion, notExclusive},

@@ -1,9 +1,6 @@
 package tryout
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
 // Summary says in a few sentences what the lock is safe for, what it fails at, and what is not known.
 func (all Answers) Summary() []string {
@@ -32,7 +29,7 @@ func (all Answers) safeFor() string {
 		return "This lock is not safe for anything: it has two holders without any fault."
 	case !yes(exclusion):
 		return "This run does not show that the lock is safe for anything."
-	case yes(unguarded) && !slices.ContainsFunc(all, func(a Answer) bool { return a.Unsafe && a.Question != tokens }):
+	case yes(unguarded):
 		return "Under the faults of this run, the lock protects data by itself."
 	case yes(tokens) && yes(fencing):
 		return "This lock protects data if the resource checks its tokens. Otherwise use it only to avoid duplicate work."

@@ -25,6 +25,7 @@ func TestTheSummaryClaimsNoMoreThanTheAnswers(t *testing.T) {
 				all.add(Answer{Question: q, Yes: 1})
 			}
 		}
+		all.withdrawContradicted()
 		require.Regexp(t, c.want, strings.Join(all.Summary(), " "))
 	}
 }

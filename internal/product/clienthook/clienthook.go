@@ -27,6 +27,8 @@ type Hooks[Client, Session, Option, MutexOption any] struct {
 	// IDs of those that are lost or closed, and that the servers may still have. open is false if the client is closed,
 	// and so has forgotten its sessions.
 	NoticeExpiry func(*Client) (sessions []uint64, open bool)
+	// Sessions returns the sessions that a client has open.
+	Sessions func(*Client) []*Session
 	// Connections returns the connections of a client, with its credentials, in the order of its endpoints.
 	Connections func(*Client) []grpc.ClientConnInterface
 	// Denial returns why the servers have not authenticated a session since their last answer, or nil.
