@@ -26,24 +26,7 @@ type row struct {
 	faults                 string
 }
 
-const tableHead = `# Mutants
-
-Bugs that are put into the code on purpose, one at a time, and how soon ` + "`chaos`" + ` finds each. A bug is a patch in
-this directory, which also tells where such a bug was seen in the field. [Generated mutants](README.md#generated-mutants)
-measure the simulator and the tests with bugs that nobody chose.
-
-- **caught by**: the oracle that fired first, or the Go test that failed.
-- **seeds**, **CPU s**: how many seeds and how much processor time it took, on one processor; the median over several
-  base seeds. Without seeds, a test or ` + "`chaos explore`" + ` found it.
-- **faults left**: how many of the run's faults the shrunken schedule still has.
-
-This command writes the page:
-
-` + "```" + `sh
-go run ./cmd/chaos mutants --bases 5 --shrink --markdown mutants/results.md
-` + "```" + `
-
-| mutant | package | the bug | caught by | seeds | CPU s | faults left |
+const tableHead = `| mutant | package | the bug | caught by | seeds | CPU s | faults left |
 |---|---|---|---|---:|---:|---|
 `
 
@@ -74,7 +57,7 @@ func ReadTable(name string) (Table, error) {
 	return t, nil
 }
 
-// write writes the table, package by package.
+// write writes the table, package by package. The text that the file has before its table stays.
 func (t Table) write(name string) error {
 	var rows []row
 	for _, r := range t {
@@ -82,7 +65,7 @@ func (t Table) write(name string) error {
 	}
 	slices.SortFunc(rows, func(a, b row) int { return cmp.Or(cmp.Compare(a.pkg, b.pkg), cmp.Compare(a.name, b.name)) })
 	var text bytes.Buffer
-	text.WriteString(tableHead)
+	text.WriteString(preface(name) + tableHead)
 	for _, r := range rows {
 		bug := strings.NewReplacer("||", "or", "|", "or").Replace(r.bug) // a bar would end the cell
 		fmt.Fprintf(&text, "| %s | %s | %s | %s | %d | %.2f | %s |\n", r.name, r.pkg, bug, r.oracle, r.seeds, r.cpu, r.faults)
@@ -91,6 +74,18 @@ func (t Table) write(name string) error {
 		_, err := text.WriteTo(file)
 		return err
 	})
+}
+
+// preface returns the text of a file before its table. A pipe or a terminal has none.
+func preface(name string) string {
+	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() {
+		return ""
+	}
+	old, _ := safefile.Read(name, maxFileMiB) // if it can't be read, it has no table to keep either
+	if text, _, found := strings.Cut(string(old), tableHead); found {
+		return text
+	}
+	return ""
 }
 
 // Publish writes the results into the table of a file. With keep, the rows of other mutants stay.

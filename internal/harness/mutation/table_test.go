@@ -13,6 +13,7 @@ import (
 // The published table is read back as it was written, and only what was searched for changes.
 func TestTableIsPublished(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "mutants.md")
+	require.NoError(t, os.WriteFile(name, []byte("# Mutants\n\n"+tableHead), 0o600))
 	other := suspect
 	other.Name, other.Files = "other", []FileChange{{Path: "client/session/lease.go"}}
 	require.NoError(t, Publish(name, []Result{
@@ -27,7 +28,7 @@ func TestTableIsPublished(t *testing.T) {
 	}, published)
 	content, err := os.ReadFile(name)
 	require.NoError(t, err)
-	require.Regexp(t, `(?s)\| other \|.*\| sketch \|`, string(content), "package by package")
+	require.Regexp(t, `(?s)^# Mutants\n\n\| mutant .*\| other \|.*\| sketch \|`, string(content), "after its text, package by package")
 
 	require.NoError(t, Publish(name, []Result{{Mutant: other, Detections: []Detection{{Caught: true, failure: campaign.Failure{Oracle: "assertion"}, CPU: 30}}}}, true))
 	published, err = ReadTable(name)
