@@ -33,7 +33,7 @@ func (n *nemesis) starve(m *member, lasts time.Duration) {
 	w := n.world
 	w.TellFault("no entries or snapshots reach server %d for %v", m.id, lasts)
 	for from := range w.members {
-		w.Network.NarrowPeer(from, m.place, w.Now()+lasts)
+		w.Network.NarrowPeer(from, m.place, max(w.Now()+lasts, m.starvedUntil))
 	}
 }
 

@@ -37,7 +37,8 @@ func (k *knobs) drawRevocations(c Config) {
 	k.watchers = draw.Pick(d, 1, 2, 3)
 	k.eventBytes = draw.Pick(d, 1<<10, 8<<10, 64<<10, 0)
 	k.tickets = k.tickets || d.Chance(draw.Million/4)
-	if c.Profile == Revocations && k.traps[watcherAhead] && d.Chance(draw.Million/2) {
+	isArmed := k.traps[watcherAhead] // not in a run without faults
+	if c.Profile == Revocations && isArmed && d.Chance(draw.Million/2) {
 		k.Enabled[schedule.Trap], k.Chance[schedule.Trap] = true, draw.Million/2
 	}
 }

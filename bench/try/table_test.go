@@ -70,7 +70,9 @@ func (e example) try(t *testing.T) (c column) {
 		began := time.Now()
 		answers, output := try(t, e.driver, append(flags, seed(i))...)
 		t.Logf("%s %s: %.0f s; no: %s", e.name, seed(i), time.Since(began).Seconds(), with(answers, "no"))
-		require.Less(t, time.Since(began), 3*time.Minute, output)
+		if !*busy { // a round plays each message, however slowly the drivers start
+			require.Less(t, time.Since(began), 3*time.Minute, output)
+		}
 		if i == 0 {
 			c.answers = answers
 		}

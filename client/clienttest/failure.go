@@ -64,7 +64,7 @@ func (s *simulation) shrink(found *Run) (smallest *Run, limit string) {
 	case shrunk.Minimal:
 		return smallest, ""
 	case shrunk.Runs < shrinkRuns:
-		return smallest, "halfway to the test's -timeout"
+		return smallest, "after half of the time that -timeout had left"
 	}
 	return smallest, fmt.Sprintf("after %d runs", shrinkRuns)
 }

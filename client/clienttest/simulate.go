@@ -38,8 +38,8 @@ func Duration(ofFaults time.Duration) Option { return func(s *simulation) { s.du
 func Crashes() Option { return func(s *simulation) { s.crashes = true } }
 
 // ShortPauses leaves out pauses beyond a lease, for a resource that can't check tokens. A pause then ends while a
-// third of the lease is left. A request arrives at once if its caller loses the lock, and so does an SQL or HTTP request
-// whose context ends. A pass says nothing about longer pauses and delays, which only a guard makes safe.
+// third of the lease is left. A request arrives at once if its caller loses the lock, and so does an SQL or HTTP
+// request whose context ends. A pass says nothing about longer pauses and delays, which only a guard makes safe.
 func ShortPauses() Option { return func(s *simulation) { s.shortPauses = true } }
 
 type simulation struct {
@@ -60,8 +60,8 @@ type simulation struct {
 // The first run that fails ends the test. Simulate removes the faults that the failure does not need, prints what
 // happened, and saves the schedule in testdata/clienttest/ under the test's name. The schedules there run before all
 // seeds, as regression tests. The test also fails if no lock was lost or contended in any run. If no fault has hit a
-// call, it fails if it uses Crashes, ShortPauses, Copy.Connector or Copy.RoundTripper. Otherwise it logs a warning, which
-// go test shows only with -v, and chaos test always.
+// call, it fails if it uses Crashes, ShortPauses, Copy.Connector or Copy.RoundTripper. Otherwise it logs a warning,
+// which go test shows only with -v, and chaos test always.
 //
 // Under go test, a seed repeats the faults but not the order of goroutines. Under chaos test it repeats the whole run.
 func Simulate(t *testing.T, body func(t *Run), options ...Option) {

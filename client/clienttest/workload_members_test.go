@@ -13,8 +13,8 @@ import (
 	"lockd/wal"
 )
 
-// These oracles check what a member says of itself. A client suffers from such a mistake only after further bad luck, or
-// after weeks.
+// These oracles check what a member says of itself. A client suffers from such a mistake only after further bad luck,
+// or after weeks.
 
 type memberStatus struct {
 	Commit, Applied, Last, Stable, Transfer uint64 `json:",string"`
@@ -68,7 +68,7 @@ func (h httpCaller) awaitRest(id raft.ID) {
 		bubble.Sleep(context.Background(), pause)
 		if left := h.unfinished(id); left == "" {
 			return
-		} else if pause > recoveryTime {
+		} else if pause > h.patience/2 { // the pauses so far are nearly all that a cleanup may take
 			h.breaks(rest, "all clients are closed, and member %d has %s", id, left)
 			return
 		}

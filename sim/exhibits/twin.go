@@ -67,8 +67,8 @@ type twinRun struct {
 	err    error // see Twin
 }
 
-// find returns the run of the first seed in which the faults make a difference, or in which lockd fails. Whether a paused
-// holder goes on to write, for example, is drawn, so a fixed seed would stop showing that with some change of lockd.
+// find returns the run of the first seed in which the faults make a difference, or in which lockd fails. Whether a
+// paused holder goes on to write, for example, is drawn, so a fixed seed would stop showing that after some change.
 func (t twin) find() *twinRun {
 	for t.seed = 1; ; t.seed++ {
 		if r := t.run(); r.err == nil || r.report.Verdict != sim.Pass || t.seed == maxSeeds {

@@ -94,8 +94,8 @@ func (o WorldOptions) forSeed(seed uint64) WorldOptions {
 }
 
 // inMix returns the options for one profile of the mix. The simulator of objects has a single node, and all its oracles
-// check guarantees, so the options that choose among those don't apply to it. Nor is its duration shortened, because its
-// store may throttle all writes of a short run.
+// check guarantees, so the options that choose among those don't apply to it. Nor is its duration shortened, because
+// its store may throttle all writes of a short run.
 func (o WorldOptions) inMix(profile string) WorldOptions {
 	o.Profile = profile
 	if profile == objectstore.Profile.Name {

@@ -105,6 +105,15 @@ func TestAFailureInALaterRunOfASeedIsNamedSoThatItReplays(t *testing.T) {
 	require.Equal(t, seed, summary.From)
 }
 
+func TestAllRunsOfASeedHaveItsProfileAndItsNodes(t *testing.T) {
+	p := planned(t, SeedPlan{Profiles: "all,calm", NodeCounts: "5,3", Seeds: 200})
+	for seed := range p.Count() {
+		first, last := p.WorldOf(seed), p.WorldOf(seed+(p.runsOf(seed)-1)*runDistance)
+		last.Seed = seed
+		require.Equal(t, first, last)
+	}
+}
+
 func TestAShortDurationLeavesObjectsTheTimeToWrite(t *testing.T) {
 	options := WorldOptions{Duration: 10 * time.Second}.inMix(objectstore.Profile.Name)
 	require.Equal(t, objectstore.Profile.Duration, options.Duration)

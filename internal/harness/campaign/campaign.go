@@ -18,8 +18,8 @@ type Campaign struct {
 	Watchdog
 	Jobs                int           // worlds at a time
 	Twice               bool          // run every seed twice, instead of one in checkedTwice
-	StopAtFailure       bool          // begin no more worlds after the first failure
-	CPULimit, TimeLimit time.Duration // begin no more worlds after this time; zero: no limit
+	StopAtFailure       bool          // begin no more seeds after the first failure
+	CPULimit, TimeLimit time.Duration // begin no more seeds after this time; zero: no limit
 
 	Ledger *Ledger // chooses the seeds and records them; nil: there is none
 
@@ -49,8 +49,8 @@ func (o outcome) isWorseThan(f Failure) bool {
 // maxAhead is how many runs of each job may wait for an earlier seed. Each keeps its report in memory.
 const maxAhead = 256
 
-// Run tests the oracles, runs the worlds, and judges the campaign as a whole. It calls observe after each world, with
-// the tally so far and with the world's failure, or nil. When ctx ends, the worlds that are under way count as not run,
+// Run tests the oracles, runs the worlds, and judges the campaign as a whole. It calls observe after each seed, with
+// the tally so far and with the seed's failure, or nil. When ctx ends, the worlds that are under way count as not run,
 // and the campaign does not pass.
 //
 // Runs are counted in the order of their seeds, so the result does not depend on Jobs. For the same reason, with

@@ -110,16 +110,16 @@ func (t *Tally) checkCoverage(c *Campaign) {
 	}
 	for _, p := range t.Profiles {
 		for f, count := range p.Faults {
-			if p.Seeds >= minSeeds && count.Injected >= injectionsNeeded(schedule.Fault(f)) && count.Observed == 0 {
+			if p.runs >= minSeeds && count.Injected >= injectionsNeeded(schedule.Fault(f)) && count.Observed == 0 {
 				t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: %v was injected %d times in %d runs, and never seen to make a difference: these runs say nothing about it",
-					p.Name, schedule.Fault(f), count.Injected, p.Seeds), ExitUnknown)
+					p.Name, schedule.Fault(f), count.Injected, p.runs), ExitUnknown)
 			}
 		}
-		if n := t.ByShape; p.Name == sim.Shapes && p.Seeds >= minShapeSeeds && min(n.Exclusive, n.Seats, n.Shared, n.Sets) == 0 {
-			t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: in %d runs a shape was never granted: %s", p.Name, p.Seeds, t.DescribeShapes()), ExitUnknown)
+		if n := t.ByShape; p.Name == sim.Shapes && p.runs >= minShapeSeeds && min(n.Exclusive, n.Seats, n.Shared, n.Sets) == 0 {
+			t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: in %d runs a shape was never granted: %s", p.Name, p.runs, t.DescribeShapes()), ExitUnknown)
 		}
 		for _, name := range p.missedProbes(sim.Oracle(c.Judge)) {
-			t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: in %d runs it never happened that %s", p.Name, p.Seeds, name), ExitUnknown)
+			t.addCampaignFailure(c, "vacuous", "not-vacuous", fmt.Sprintf("profile %s: in %d runs it never happened that %s", p.Name, p.runs, name), ExitUnknown)
 		}
 	}
 }
@@ -139,7 +139,7 @@ func injectionsNeeded(f schedule.Fault) uint64 {
 
 // missedProbes are the essential probes that were not reached, though there were worlds enough.
 func (p *ProfileTally) missedProbes(only sim.Oracle) (missed []string) {
-	if p.Seeds < minSeeds || p.simulated < minSimulated {
+	if p.runs < minSeeds || p.simulated < minSimulated {
 		return nil
 	}
 	var needed []string

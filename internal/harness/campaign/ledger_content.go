@@ -35,7 +35,7 @@ type ledgerCampaign struct {
 
 type ledgerTally struct {
 	Seeds    seedSet           `json:"seeds"`
-	Profiles map[string]uint64 `json:"profiles,omitempty"` // the number of runs of each
+	Profiles map[string]uint64 `json:"profiles,omitempty"` // the number of seeds of each
 	Failed   uint64            `json:"failed"`
 }
 

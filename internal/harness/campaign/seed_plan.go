@@ -80,7 +80,8 @@ func (p *SeedPlan) WorldOf(seed uint64) sim.Config {
 func (p *SeedPlan) optionsOf(seed uint64) WorldOptions {
 	count := uint64(len(p.options))
 	if p.MixesAll() {
-		return p.options[spread(seed, count)] // so that each shard has each number of nodes
+		// Each shard gets each number of nodes, and all runs of a seed get the same options.
+		return p.options[spread(seed%runDistance, count)]
 	}
 	return p.options[seed%count]
 }

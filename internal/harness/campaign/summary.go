@@ -14,7 +14,7 @@ type Result struct {
 	*Tally
 	Campaign  *Campaign
 	CPU, Wall time.Duration
-	NotRun    uint64 // worlds of this shard
+	NotRun    uint64 // seeds of this shard
 	EndedBy   string // what cut the campaign short: a flag, "cancelled", "watchdog" or "calibration"; empty: nothing
 }
 

@@ -39,6 +39,7 @@ type ProfileTally struct {
 	Faults        FaultCounts
 
 	probes    map[string]uint64
+	runs      uint64
 	simulated time.Duration
 }
 
@@ -101,6 +102,7 @@ func (t *Tally) addRun(o outcome, p *ProfileTally) {
 	t.Hash += r.Hash
 	t.addChecks(r.Evidence.Checks)
 	t.addDiscovery(o)
+	p.runs++
 	p.simulated += r.Simulated
 	for _, probe := range r.Probes {
 		t.Probes[probe.Name] += probe.Hits

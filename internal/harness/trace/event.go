@@ -128,7 +128,7 @@ type Violation struct {
 	Stack []string
 	// Handling is the input or the entry with which the product was busy when it panicked; zero: it has not.
 	Handling ID
-	// Origin is the earlier event that made the wrong fact, such as a false acknowledgement; zero: the oracle names none.
+	// Origin is the earlier event that made the wrong fact, such as a false acknowledgement; zero: none.
 	Origin ID
 	Remark string
 }

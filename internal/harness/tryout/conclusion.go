@@ -15,16 +15,24 @@ func (r *run) keepFindings(g *group) {
 		if seen.No == 0 || seen.IsPlain() {
 			continue
 		}
-		if !slices.Contains(r.announced, seen.Question) && r.Answers.of(exclusion).Remark != notExclusive {
-			r.announced = append(r.announced, seen.Question)
-			r.FirstNo(seen.Name, g.situation.name)
+		r.announce(seen.Question, g)
+		if g.blames == nil || slices.Contains([]*Question{g.blames, tokens, fencing}, seen.Question) {
+			continue // tokens have their own questions
 		}
-		if g.blames != nil && g.blames != seen.Question && seen.Question != fencing {
-			r.sideFindings = append(r.sideFindings, sideFinding{seen.Question, g.blames, seen.Unsafe, g.twoHolders})
+		f := sideFinding{seen.Question, g.blames, seen.Unsafe, g.twoHolders}
+		if r.sideFindings = append(r.sideFindings, f); f.alwaysRefutes() {
+			r.announce(g.blames, g)
 		}
 	}
 	r.Answers.add(g.found...)
 	r.underFaults.add(g.foundUnderFaults...)
+}
+
+func (r *run) announce(q *Question, g *group) {
+	if !slices.Contains(r.announced, q) && r.Answers.of(exclusion).Remark != notExclusive {
+		r.announced = append(r.announced, q)
+		r.FirstNo(q.Name, g.situation.name)
+	}
 }
 
 // conclude withdraws the answers that the run as a whole does not support, and says why others are missing.
@@ -51,39 +59,44 @@ func (r *run) conclude() {
 func (r *run) countSideFindings() {
 	var refuted []Answer
 	for _, f := range r.sideFindings {
-		if r.refutesItsFaults(f) {
-			remark := "The failure that is shown for " + f.question.Name + " has also happened in a situation of this question."
+		if f.alwaysRefutes() || f.faults == network && r.needsTheNetwork(f.question) {
+			remark := "See " + f.question.Name + ": that failure has happened in a situation that tests " + f.faults.Name + "."
 			refuted = append(refuted, Answer{Question: f.faults, No: 1, Unsafe: f.unsafe, Remark: remark})
 		}
 	}
 	r.Answers.add(refuted...)
 }
 
-// refutesItsFaults does not blame the network for what the lock also gets wrong without it, such as a lease that it never
-// renews. The question about a pause is only about what the paused client knows.
-func (r *run) refutesItsFaults(f sideFinding) bool {
-	if f.faults != network || f.twoHolders {
-		return f.twoHolders && f.faults != pause
-	}
-	elsewhere := r.Answers.of(f.question).No
-	for _, other := range r.sideFindings {
-		if other.question == f.question && other.faults == network {
+// alwaysRefutes leaves out pauses, because their question is only about what the paused client knows.
+func (f sideFinding) alwaysRefutes() bool {
+	return f.twoHolders && f.faults != pause || f.faults == network && f.question == lateUnlock
+}
+
+// needsTheNetwork reports whether a question has failed only under faults of the network. Those are not to blame for a
+// lease that is never renewed, for example.
+func (r *run) needsTheNetwork(q *Question) bool {
+	elsewhere := r.Answers.of(q).No
+	for _, f := range r.sideFindings {
+		if f.question == q && f.faults == network {
 			elsewhere--
 		}
 	}
-	return f.question == lateUnlock || elsewhere == 0
+	return elsewhere == 0
 }
 
-// withdrawContradicted takes back the yes about a resource, if the lock has failed in a way from which that resource
-// would have suffered.
+// withdrawContradicted takes back a yes about a resource that would have suffered from another failure of the lock.
 func (all Answers) withdrawContradicted() {
-	if all.of(tokens).No > 0 {
-		all.add(Answer{Question: fencing, void: all.of(fencing).No == 0})
+	if all.of(tokens).No > 0 && all.of(fencing).No == 0 {
+		all.add(Answer{Question: fencing, void: true})
 	}
-	hadTwoHolders := slices.ContainsFunc(all, func(a Answer) bool { return a.Unsafe && a.Question != tokens && a.Question != fencing })
-	if hadTwoHolders && all.of(unguarded).Word() == "yes" {
-		all.add(Answer{Question: unguarded, No: 1, Unsafe: true, Remark: lostUpdate})
+	if all.endangersData() && all.of(unguarded).No == 0 {
+		all.add(Answer{Question: unguarded, void: true})
 	}
+}
+
+// endangersData reports whether a holder has lost the lock, or has had another one beside it.
+func (all Answers) endangersData() bool {
+	return slices.ContainsFunc(all, func(a Answer) bool { return a.Unsafe && a.Question != tokens })
 }
 
 func (r *run) withdrawWhatNeedsExclusion() {

@@ -93,7 +93,7 @@ func (all Answers) add(found ...Answer) {
 	}
 }
 
-// What each no means. A run sees only what the drivers say, so whatever follows the first sentence is worded as a guess.
+// What each no means. A run sees only what the drivers say, so each cause is worded as a guess.
 const (
 	notExclusive = "A second client got the lock long before the first one's TTL was over. If that nearly always " +
 		"happens, the lock may be local to a process, or all processes may use one owner ID. Otherwise, " +

@@ -33,6 +33,8 @@ func (all Answers) safeFor() string {
 		return "Under the faults of this run, the lock protects data by itself."
 	case yes(tokens) && yes(fencing):
 		return "This lock protects data if the resource checks its tokens. Otherwise use it only to avoid duplicate work."
+	case all.endangersData() && all.of(tokens).No+all.of(fencing).No > 0:
+		return "This lock does not protect data. Use it only to avoid duplicate work, where a second holder does no harm."
 	}
-	return "This lock does not protect data. Use it only to avoid duplicate work, where a second holder does no harm."
+	return "This run does not show whether the lock protects data."
 }

@@ -16,6 +16,8 @@ func TestTheSummaryClaimsNoMoreThanTheAnswers(t *testing.T) {
 		{"unguarded", "network", "if the resource checks its tokens.*does not show what happens when messages"},
 		{"unguarded tokens renewal", "fencing", "does not protect data.*It fails when work takes longer than the TTL, and when"},
 		{"outage tokens", "fencing", "does not protect data"},
+		{"tokens", "unguarded fencing", "does not show whether the lock protects data"},
+		{"unguarded", "tokens fencing", "does not show whether the lock protects data"},
 	} {
 		all := newAnswers()
 		for _, q := range Questions {

@@ -2,9 +2,9 @@ package consensus
 
 import "lockd/raft"
 
-// A follower has usually applied more than its leader tells it to wait for, so clients seldom see the effect of an index
-// that is too low. It is therefore checked where the leader sends it. Reads by lease depend on clocks, and are left to
-// the callers.
+// A follower has usually applied more than its leader tells it to wait for, so clients seldom see the effect of an
+// index that is too low. It is therefore checked where the leader sends it. Reads by lease depend on clocks, and are
+// left to the callers.
 
 // readRequest is a follower's request for the index of its reads.
 type readRequest struct {
