@@ -46,6 +46,19 @@ func (s story) lines(t *testing.T) string {
 	return text.String()
 }
 
+func TestTheOriginThatAnOracleBlamesIsShownWithItsCause(t *testing.T) {
+	s := newStory()
+	request := s.add(trace.Receive, trace.Detail, 2, 0, "receives a request")
+	origin := s.add(trace.Send, trace.Detail, 2, request, "makes a promise")
+	s.busy()
+	s.Blame(origin)
+	require.Regexp(t, `(?s)rests on: #2 at \S+ server 2 makes a promise\n.*#1 +server 2 receives a request`, s.explain(t, "it is wrong"))
+
+	s.Blame(origin)
+	s.NoteSuppressed("other-oracle", "that finding does not end the run")
+	require.NotContains(t, s.explain(t, "something else is wrong"), "rests on")
+}
+
 func TestWhatAnOracleNamesIsFoundLongBefore(t *testing.T) {
 	s := newStory()
 	order := s.add(trace.Receive, trace.Detail, 2, 0, "receives an order")

@@ -55,9 +55,11 @@ func (j *Judge) checkCut(m Member, r *raft.Record) {
 	}
 	switch {
 	case r.Snapshot != nil && r.Snapshot.Index < acknowledged.Index:
+		j.blameAcknowledgment(v, acknowledged)
 		j.fail(Durability, "server %d replaces its log by a snapshot at entry %d, and has acknowledged entry %d in term %d",
 			m.ID(), r.Snapshot.Index, acknowledged.Index, r.Term)
 	case r.Snapshot == nil && len(r.Entries) > 0 && r.Entries[0].Index <= acknowledged.Index:
+		j.blameAcknowledgment(v, acknowledged)
 		j.fail(Durability, "server %d cuts its log at entry %d, and has acknowledged entry %d in term %d",
 			m.ID(), r.Entries[0].Index, acknowledged.Index, r.Term)
 	}

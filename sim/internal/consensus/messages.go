@@ -182,11 +182,18 @@ func (j *Judge) checkCommitQuorum(m Member, e *raft.Entry) {
 		}
 	}
 	for place := range j.views {
-		if v := &j.views[place]; v.lastHeard.Term >= e.Term && v.lastHeard.Index >= e.Index && !v.countsAsHolding(e) {
-			j.env.Log().Blame(v.lastHeard.event)
+		if v := &j.views[place]; !v.countsAsHolding(e) {
+			j.blameAcknowledgment(v, raft.Position{Index: e.Index, Term: e.Term})
 		}
 	}
 	j.fail(Durability, "entry %d of term %d is committed, and %s", e.Index, e.Term, missing)
+}
+
+// blameAcknowledgment names the message in which a member has acknowledged a position, if one has arrived.
+func (j *Judge) blameAcknowledgment(v *memberView, at raft.Position) {
+	if v.lastHeard.Term >= at.Term && v.lastHeard.Index >= at.Index {
+		j.env.Log().Blame(v.lastHeard.event)
+	}
 }
 
 // heardAcknowledgment is the highest acknowledgement of a member that another one has received.
