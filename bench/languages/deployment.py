@@ -5,6 +5,8 @@ replaced. WORKER is the binary of ./worker. Without it, each worker runs the Pyt
 threads.
 """
 
+from __future__ import annotations
+
 import asyncio
 import json
 import random

@@ -6,7 +6,8 @@ const MAX_EVENTS = 30;
 
 /** @param {import("./api.js").LockEvent} event */
 function line(event) {
-  const term = event.kind === "ended" || ["timed_out", "passed_over"].includes(event.cause ?? "") ? event.cause : event.kind;
+  const term =
+    event.kind === "ended" || ["timed_out", "passed_over"].includes(event.cause ?? "") ? event.cause : event.kind;
   const when = element("span", "time", event.at ? words.timeOfDay(Date.parse(event.at)) : "");
   return element(
     "li",
