@@ -132,7 +132,11 @@ func TestASimulationThatCannotJudgeFails(t *testing.T) {
 
 func TestATestWithoutCallsIsWarnedOrFails(t *testing.T) {
 	t.Parallel()
-	require.Regexp(t, "(?s)no call was held up.*--- PASS", play(t, t.TempDir(), "right"))
+	warnings := t.TempDir()
+	require.Regexp(t, "(?s)no call was held up.*--- PASS", play(t, t.TempDir(), "right", "CLIENTTEST_WARNINGS="+warnings))
+	forChaos, err := os.ReadDir(warnings)
+	require.NoError(t, err)
+	require.Len(t, forChaos, 1)
 	require.Regexp(t, "(?s)no call was held up.*--- FAIL", play(t, t.TempDir(), "no calls"))
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -35,4 +36,25 @@ func TestAGoThatIsNotTestedGetsNoOverlay(t *testing.T) {
 		require.ErrorContains(t, err, reason)
 		require.Empty(t, flags)
 	}
+}
+
+func TestTheWarningsOfPassingTestsArePrinted(t *testing.T) {
+	directory := t.TempDir()
+	const goCommand = `#!/bin/sh
+case $1 in
+env) echo '{}' ;;
+test) echo 'no call was held up' >"$CLIENTTEST_WARNINGS/1" ;;
+esac`
+	require.NoError(t, os.WriteFile(filepath.Join(directory, "go"), []byte(goCommand), 0o700))
+	t.Setenv("PATH", directory)
+	messages, err := os.Create(filepath.Join(directory, "messages"))
+	require.NoError(t, err)
+	defer messages.Close()
+	defer func(original *os.File) { os.Stderr = original }(os.Stderr)
+	os.Stderr = messages
+
+	require.NoError(t, goTest(t.Context(), io.Discard, nil))
+	printed, err := os.ReadFile(messages.Name())
+	require.NoError(t, err)
+	require.Contains(t, string(printed), "chaos: no call was held up")
 }
