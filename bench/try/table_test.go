@@ -70,9 +70,7 @@ func (e example) try(t *testing.T) (c column) {
 		began := time.Now()
 		answers, output := try(t, e.driver, append(flags, seed(i))...)
 		t.Logf("%s %s: %.0f s; no: %s", e.name, seed(i), time.Since(began).Seconds(), with(answers, "no"))
-		if !*busy { // a round plays each message, however slowly the drivers start
-			require.Less(t, time.Since(began), 3*time.Minute, output)
-		}
+		require.Less(t, time.Since(began), 5*time.Minute, output) // etcd has the most messages, and needs almost four
 		if i == 0 {
 			c.answers = answers
 		}
