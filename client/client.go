@@ -154,8 +154,8 @@ const closeGrace = 2 * time.Second
 
 // Close closes the client's connections. Calls that are waiting for a lock return immediately. Close waits up to two
 // seconds for the servers to acknowledge earlier releases, including those that continue in the background. After
-// Close, no lock counts as held. However, the servers keep a lock that was not unlocked until its TTL has passed,
-// because its holder may still be working. Close is idempotent.
+// Close, Held returns false for every lock of this client. However, the servers keep a lock that was not unlocked until
+// its TTL has passed, because its holder may still be working. Close is idempotent.
 func (c *Client) Close() error {
 	c.mutex.Lock()
 	if c.closed {

@@ -16,21 +16,26 @@ import (
 // maxCredentialFile limits the file of a credential, in bytes. Many proxies refuse longer headers.
 const maxCredentialFile = 8 << 10
 
-// WithCredentialFile makes the client show the bearer credential in a file, a secret or a JWT, to servers that have
-// access rules. The file has at most 8 KiB; white space around the credential is ignored. New fails if it can't be
-// used.
+// WithCredentialFile makes the client present a bearer credential to servers that have access rules. The credential is
+// a secret or a JWT, and is read from the file at path. The file must be at most 8 KiB; white space around the
+// credential is ignored. New fails if the file can't be read or its content is not usable.
 //
-// Each new connection and each call without a session uses the present content, so the file may be replaced while locks
-// are held. While it is missing or unusable, the client keeps the last credential and logs the problem (see
-// WithLogger). A server that refuses a new credential is shown the one before it, for as long as it accepts that, so
-// the file may change before the servers' keys or secrets do. Without TLS, the credential is sent only to loopback
-// addresses and Unix sockets. New then refuses other addresses, and every name but localhost, and the proxy in
-// HTTPS_PROXY is not used.
+// The client uses the file's current content for each new connection and for each call that needs no session, so the
+// file may be replaced while locks are held. While the file is missing or unusable, the client keeps the last
+// credential and logs the problem (see WithLogger). If a server refuses a new credential, the client presents the
+// previous credential to that server for as long as the server accepts it. So you can change the file before the
+// servers have the new keys or secrets.
 //
-// A session belongs to the identity that opened it. If it has to connect again with another identity, it is lost, and
-// its waits fail at once. If the identity returns in time, the session keeps its locks, but takes no new ones. Do and
-// Locks then open a new session. Only TryDo or TryLock with AtLeast returns the denial, because its lock may have been
-// granted.
+// Without TLS, the credential is sent only to loopback addresses and Unix sockets. New therefore refuses an endpoint
+// that has any other address, or a host name other than localhost. Also, without TLS the client does not use the proxy
+// in HTTPS_PROXY.
+//
+// A session belongs to the identity that opened it. If the client has to reconnect and the file now has the credential
+// of another identity, the servers refuse the session's requests. Calls that are waiting for a lock in that session
+// fail at once, and the session is lost when its lease expires. If the original identity is restored before then, the
+// session keeps its locks, but can't acquire new ones. In both cases Do and the methods of Locks open a new session and
+// ask for the lock again. The exception is TryDo or TryLock with the option AtLeast: such a call returns the denial,
+// because its lock may already have been granted in the old session.
 func WithCredentialFile(path string) Option {
 	return func(s *settings) { s.credentialPath = &path }
 }

@@ -20,8 +20,8 @@ var (
 	ErrBusy = errors.New("another client holds the lock")
 	// ErrTimedOut means that the caller's bounded wait timed out. Every such error is a *RefusedError.
 	ErrTimedOut = errors.New("the wait ran out")
-	// ErrLost means that the session has ended without the caller closing it, so none of its locks is held any more. It
-	// also matches the loss of a single lock (ErrRevoked, ErrReleasedByOthers).
+	// ErrLost means that the session has ended without the caller closing it, so none of its locks is held any more.
+	// The errors for the loss of a single lock (ErrRevoked, ErrReleasedByOthers) also match ErrLost.
 	ErrLost = errors.New("the session is lost")
 	// ErrClosedByOthers means that the servers no longer know the session, although it was renewed in time. Either
 	// another client closed it (for example an operator, with lockd sessions close), or the cluster was reinstalled or
@@ -30,18 +30,21 @@ var (
 	// ErrReleasedByOthers means that another client released the lock by its token (for example an operator, with lockd
 	// release). The session is still alive. It matches ErrLost.
 	ErrReleasedByOthers error = lossError("another client has released the lock")
-	// ErrRevoked means that an operator has revoked the lock (see Client.Revoke), or that its maximum time is over (see
-	// AtMost). Every such error wraps a *RevokedError, which tells who and why. It matches ErrLost.
+	// ErrRevoked means that an operator has revoked the lock (see Client.Revoke), or that the lock was held for longer
+	// than the option AtMost allows. Every such error wraps a *RevokedError, which says who revoked the lock and why.
+	// It matches ErrLost.
 	ErrRevoked error = lossError("the lock was revoked")
-	// ErrLostAfterWork means that the work function of Do or TryDo returned nil, but the lock had already ended. The
-	// work has been done and must not be retried. The error also matches the reason why the lock ended, which is
-	// usually ErrLost. If calls are nested, test for it at each level: an outer work function that returns this error
-	// from an inner call has failed.
+	// ErrLostAfterWork means that the work function of Do or TryDo returned nil, but the lock was no longer held by
+	// then. The work has been done and must not be retried. The error also matches the reason why the lock ended, which
+	// is usually ErrLost. If calls of Do are nested, test the error of each call separately. If the outer work function
+	// returns the inner call's ErrLostAfterWork, the outer work has failed, so the outer call's error does not match
+	// ErrLostAfterWork.
 	ErrLostAfterWork = errors.New("the work has succeeded, but its lock had ended")
-	// ErrDenied means that the servers' access rules do not allow the request: the client has shown no valid
-	// certificate or credential (see WithCredentialFile), or its identity lacks a right. Every such error wraps a
-	// *RefusedError with the servers' explanation. An open session retries while its credential is not accepted; if it
-	// is lost for that reason, the error matches both ErrLost and ErrDenied.
+	// ErrDenied means that the servers' access rules do not allow the request: the client has presented no valid
+	// certificate or credential (see WithCredentialFile), or its identity lacks the necessary right. Every such error
+	// wraps a *RefusedError with the servers' explanation. If the servers stop accepting the credential of an open
+	// session, the session keeps retrying its requests. If its lease expires in the meantime, the error matches both
+	// ErrLost and ErrDenied.
 	ErrDenied = errors.New("the access rules do not allow the request")
 	// ErrUnknownOutcome means that the request was sent and its outcome will never be known.
 	ErrUnknownOutcome = errors.New("the outcome is not known")
@@ -61,7 +64,7 @@ func (e lossError) Is(target error) bool { return target == ErrLost }
 
 // RefusedError reports that a request was not executed. Exactly one of Status and Reason is nonzero.
 type RefusedError struct {
-	Operation string         // "lock", "unlock", "show"
+	Operation string         // the operation that was refused, such as "lock", "unlock" or "show"
 	Subject   string         // the name of the lock, if any
 	Status    lockfsm.Status // the reason, if the lock state machine refused the request
 	Reason    server.Reason  // the reason, if a server refused it before it reached the state machine
@@ -99,8 +102,8 @@ func title(operation, subject string) string {
 	return fmt.Sprintf("%s %q", operation, subject)
 }
 
-// Why returns the reason as text, such as "busy", "stale token" or "disk full". For a denial it is
-// "unauthenticated" or "forbidden".
+// Why returns the reason as text, such as "busy", "stale token" or "disk full". If the access rules denied the request,
+// the text is "unauthenticated" or "forbidden".
 func (e *RefusedError) Why() string {
 	word := lockdv1.Result_Status(e.Status).String()
 	if e.Reason != 0 {
@@ -113,8 +116,8 @@ func (e *RefusedError) Why() string {
 }
 
 // Is reports whether the refusal matches target. A busy lock matches ErrBusy, a wait that timed out matches
-// ErrTimedOut, an unknown session matches ErrLost, a denial matches ErrDenied, and a request that needs a later cluster
-// version than the one in force matches errors.ErrUnsupported.
+// ErrTimedOut, an unknown session matches ErrLost, a denial by the access rules matches ErrDenied, and a request that
+// needs a later cluster version than the one in force matches errors.ErrUnsupported.
 func (e *RefusedError) Is(target error) bool {
 	switch target {
 	case ErrBusy:
@@ -131,14 +134,18 @@ func (e *RefusedError) Is(target error) bool {
 	return false
 }
 
-// OutOfTimeError reports that the caller's context was done before a server answered. It wraps only the context's
-// error, because the other errors say nothing about the outcome of the request. If the servers kept refusing the
-// request at a limit or a quota, the text begins with that.
+// OutOfTimeError reports that the caller's context was done, or a timeout of the client expired, before a server
+// answered. It wraps only the context's error. It does not wrap the errors in Trouble and Endpoints, because they say
+// nothing about the outcome of the request. If the servers kept refusing the request because a limit or a quota was
+// reached, the error message names that limit first.
 type OutOfTimeError struct {
-	Operation string           // the operation and its subject, such as: release "film"
-	Cause     error            // why the context ended
-	Trouble   error            // the last error since a server has answered, perhaps a *RefusedError; may be nil
-	Endpoints []*EndpointError // the latest error of each server since then
+	Operation string // the operation and its subject, such as: release "film"
+	Cause     error  // why the context ended
+	// Trouble is the client's most recent error from any server. It may be a *RefusedError. It is nil if there was no
+	// error since the client's last successful request.
+	Trouble error
+	// Endpoints has the most recent error of each server that has failed since the client's last successful request.
+	Endpoints []*EndpointError
 
 	wrapped error // instead of Cause, if it is set: see contextError
 }

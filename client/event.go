@@ -13,44 +13,46 @@ type EventKind string
 
 // The kinds of events.
 const (
-	// EventReset says that the present state follows, so forget all earlier events. Its Cause is "start", "behind"
-	// (events were missed) or "unknown_cursor".
+	// EventReset says that a full listing of the current state follows, so forget all earlier events. Its Cause is
+	// "start" (the watch had no cursor), "behind" (events were missed) or "unknown_cursor".
 	EventReset EventKind = "reset"
-	// EventPresent describes a grant, or a wait if Token is zero, as it stands. Changes to those that were already
-	// described may come in between.
+	// EventPresent is one item in the listing of the current state. It describes an existing grant, or a waiter if
+	// Token is zero. Events that change an item which was already listed may arrive before the listing is complete.
 	EventPresent EventKind = "present"
-	// EventSynced says that the present state is complete.
+	// EventSynced says that the listing of the current state, which began with EventReset, is complete.
 	EventSynced EventKind = "synced"
-	// EventProgress says that the server hears a leader and that nothing has happened. It comes after three seconds of
-	// silence.
+	// EventProgress is a heartbeat: it says that the server is in contact with a leader and that nothing has happened.
+	// The server sends it after three seconds without an event.
 	EventProgress EventKind = "progress"
 	// EventQueued says that a waiter has joined the queue.
 	EventQueued EventKind = "queued"
 	// EventLeft says that a waiter has left the queue. Its Cause is "timed_out", "canceled", "session_ended" or
-	// "passed_over".
+	// "passed_over" (the waiter's client was disconnected when its turn came).
 	EventLeft EventKind = "left"
 	// EventGranted says that the lock was granted.
 	EventGranted EventKind = "granted"
-	// EventRevoked says that the grant was revoked; an EventEnded will follow. Its Cause is "revoked" or
-	// "maximum_over".
+	// EventRevoked says that the grant was revoked; an EventEnded will follow. Its Cause is "revoked" or "maximum_over"
+	// (the time limit of AtMost was reached).
 	EventRevoked EventKind = "revoked"
 	// EventEnded says that the holder no longer has the lock. Its Cause is "released", "closed", "expired",
 	// "session_ended", "canceled", "forced" or "lease_over".
 	EventEnded EventKind = "ended"
-	// EventFreed says that a lock which was kept for its minimum time is free. Its Cause is "minimum_over", "forced",
-	// "canceled" or "revoked".
+	// EventFreed says that a lock which had stayed taken for its minimum hold time (see AtLeast) is now free. Its Cause
+	// is "minimum_over", "forced", "canceled" or "revoked".
 	EventFreed EventKind = "freed"
 )
 
-// Event is a change of one grant or wait, which Name and Place identify, or a mark in the stream of Watch.
+// Event is one element of the sequence that Watch returns. Most events describe one grant or one waiter, which Name and
+// Place identify. EventReset, EventSynced and EventProgress describe the watch itself.
 //
-// To keep a copy of the state, forget everything at EventReset. Delete (Name, Place) at EventLeft, at EventFreed, and
-// at EventEnded without Kept. Store all other events that have a Name. The copy is complete from EventSynced on.
+// To keep a copy of the state, use a map with the key (Name, Place). Clear the map at EventReset. Delete the key at
+// EventLeft, at EventFreed, and at an EventEnded whose Kept is false. Store all other events that have a Name. The copy
+// is complete once EventSynced has arrived.
 type Event struct {
 	Kind  EventKind
 	Cause string // depends on Kind; later releases may add causes
-	// Cursor is where a later watch goes on after this event: see WatchFrom. It is empty from EventReset until before
-	// EventSynced.
+	// Cursor can be passed to WatchFrom, so that a later watch resumes after this event. Cursor is empty in EventReset
+	// and in the events between EventReset and EventSynced.
 	Cursor string
 
 	Name    string
@@ -61,20 +63,24 @@ type Event struct {
 	Value   string
 	Kept    bool // nobody holds the lock, and it stays taken for its minimum hold time
 
-	Seats  int  // what the request has asked for with the option Seats; else zero
+	Seats  int  // the number that the request passed to the option Seats, or zero without that option
 	Shared bool // the request has the option Shared
-	Seat   int  // the holder's permit of a semaphore, from 1; else zero
+	Seat   int  // the number of the holder's seat, starting at 1; zero unless the lock is a semaphore
 
 	Revision uint64 // the position of the event in the servers' log
-	// At and GrantedAt are the times of day of the event and of the grant. They are for people, and zero if they are
-	// not known.
+	// At and GrantedAt are the wall-clock times of the event and of the grant. They are meant for display only, and are
+	// zero if they are not known.
 	At, GrantedAt time.Time
-	// Duration is how long a waiter has waited, also at EventGranted. Otherwise it is the time since the grant.
-	Duration   time.Duration
-	Left       time.Duration // how long a lock that is kept or revoked stays unavailable at most
-	Revocation *Revocation   // set if the grant was revoked, also at the EventEnded that follows
+	// Duration is the time spent in the queue if the event is about a waiter or is an EventGranted. In other events it
+	// is the time since the grant.
+	Duration time.Duration
+	// Left is set if the lock is in its minimum hold time or was revoked. It is the maximum time for which the lock
+	// remains unavailable.
+	Left time.Duration
+	// Revocation is set if the grant was revoked, both in the EventRevoked and in the EventEnded that follows.
+	Revocation *Revocation
 
-	Identity string // as in Holder; empty for a waiter
+	Identity string // the holder's identity under the access rules; empty for a waiter
 }
 
 func eventOf(m *lockdv1.Event) Event {

@@ -7,7 +7,7 @@ import (
 	"lockd/lockfsm"
 )
 
-// Forever is the value of GrabOptions.Wait that waits until the context is done.
+// Forever, as the value of GrabOptions.Wait, makes Grab wait for the lock until the context is done.
 const Forever = lockfsm.Forever
 
 // GrabOptions configures Grab.
@@ -15,7 +15,7 @@ type GrabOptions struct {
 	TTL    time.Duration // how long the lock is held without a renewal of its session
 	Wait   time.Duration // the maximum time to wait; zero (do not wait) and Forever are allowed
 	Value  string        // shown with the lock while it is held
-	AtMost time.Duration // the maximum time, as with the option AtMost; zero means none
+	AtMost time.Duration // the maximum time to hold the lock, as with the option AtMost; zero means no limit
 	Seats  int           // as with the option Seats; zero means that the lock is not a semaphore
 	Shared bool          // as with the option Shared
 }
@@ -31,19 +31,21 @@ func (o GrabOptions) forMutex() []MutexOption {
 	return options
 }
 
-// Grant is a lock with a time limit, independent of the process that acquired it.
+// Grant describes a lock that Grab has acquired. The lock has a time limit, and stays held even if the process that
+// acquired it exits.
 type Grant struct {
 	Name    string
 	Token   uint64 // its fencing token
 	Session uint64 // the session's ID, for Renew
-	Seat    int    // the permit of a semaphore, from 1; else zero
-	Place   uint64 // the holder's ID for a seat or a shared grant, which ReleaseAt takes; else zero
+	Seat    int    // the number of the holder's seat, starting at 1; zero unless the lock is a semaphore
+	Place   uint64 // identifies this holder of a semaphore or a shared lock, for ReleaseAt; otherwise zero
 }
 
 // Grab acquires the lock name and leaves it held for options.TTL, counted from the end of the call, regardless of what
 // happens to this process. It is meant for scripts, and for work that is handed to another process. Renew extends the
-// lock and Release releases it. Grab renews the session while it waits in the queue. If Grab fails, anything that it
-// left on the servers expires within the TTL. It returns the same errors as NewSession and Lock.
+// lock and Release releases it. Grab opens a session for the lock, and renews that session only during the wait in the
+// queue. If Grab fails, any session or lock that it left on the servers expires within the TTL. Grab returns the same
+// errors as NewSession and Lock.
 func (c *Client) Grab(ctx context.Context, name string, options GrabOptions) (Grant, error) {
 	opening := c.beginWait(ctx, name)
 	session, err := c.NewSession(ctx, options.TTL)

@@ -9,40 +9,45 @@ import (
 	"lockd/wire/lockdv1"
 )
 
-// History is the last grants of a lock.
+// History lists the most recent grants of a lock.
 type History struct {
-	Grants []PastGrant // the newest first, beginning with up to 32 present ones
-	// CompleteAfterRevision is a position in the servers' log. Every grant is listed that has ended after it. Zero
-	// means that no ended grant is missing. Present ones may be, if the lock has more than 32: Holders returns all.
+	// Grants lists the grants, newest first. The list begins with the grants that have not ended, at most 32 of them.
+	Grants []PastGrant
+	// CompleteAfterRevision is a position in the servers' log. Grants includes every grant that ended after this
+	// position. Zero means that no ended grant is missing. If the lock currently has more than 32 holders, some of
+	// their grants are missing; Client.Holders returns all current holders.
 	CompleteAfterRevision uint64
-	CompleteAfter         time.Time // the time of day of that position; zero if it is not known
+	CompleteAfter         time.Time // the wall-clock time of CompleteAfterRevision; zero if it is not known
 }
 
-// PastGrant is one grant in a History. Its times of day are for people, and zero if they are not known.
+// PastGrant is one grant in a History. GrantedAt and EndedAt are wall-clock times that are meant for display only, and
+// are zero if they are not known.
 type PastGrant struct {
 	Token      uint64
 	Session    uint64
 	Owner      string
 	GrantedAt  time.Time
-	Duration   time.Duration // so far, if the grant has not ended
+	Duration   time.Duration // how long the grant lasted, or has lasted until now if it has not ended
 	Revocation *Revocation   // nil unless the grant was revoked
 	Cause      string        // how the grant has ended, as in an Event of the kind EventEnded; empty if it has not
 	EndedAt    time.Time
 
-	Seats  int  // what the request has asked for with the option Seats; else zero
+	Seats  int  // the number that the request passed to the option Seats, or zero without that option
 	Shared bool // the request has the option Shared
-	Seat   int  // the holder's permit of a semaphore, from 1; else zero
+	Seat   int  // the number of the holder's seat, starting at 1; zero unless the lock is a semaphore
 
-	Identity string // as in Holder
+	Identity string // the holder's identity under the access rules, as in Holder.Identity
 
-	// Waited is how long the holder had waited in the servers' queue. WaitKnown is false, and Waited is zero, if the
-	// server is too old to tell, or has the grant from a snapshot.
+	// Waited is how long the holder had waited in the servers' queue. If the server does not know that time, WaitKnown
+	// is false and Waited is zero. This happens if the server's version is too old, or if the server loaded the grant
+	// from a snapshot and so did not see the wait.
 	Waited    time.Duration
 	WaitKnown bool
 }
 
-// History returns the last grants of the lock name. Members keep histories in bounded memory, so the result says from
-// when on it is complete. If the servers are too old, the error matches errors.ErrUnsupported.
+// History returns the most recent grants of the lock name. Members have limited memory for histories, so older grants
+// may be missing: CompleteAfterRevision in the result says where the complete part begins. If the servers are too old,
+// the error matches errors.ErrUnsupported.
 func (c *Client) History(ctx context.Context, name string) (History, error) {
 	const operation = "history"
 	answer, err := c.askNewer(ctx, operation, name, &lockdv1.HistoryRequest{Name: name})

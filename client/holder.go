@@ -10,31 +10,33 @@ import (
 
 // Holder describes who holds a lock.
 type Holder struct {
-	Token   uint64        // the fencing token, or zero if the lock is free
-	Owner   string        // the holder's name, as set by WithOwner
-	Value   string        // the text set by WithValue
-	Age     time.Duration // how long the holder has had the lock, to about a second; zero from servers before 0.3.0
-	Left    time.Duration // the rest of the holder's lease, or of the minimum time if Kept is set
+	Token uint64 // the fencing token, or zero if the lock is free
+	Owner string // the holder's name, as set by WithOwner
+	Value string // the text set by WithValue
+	// Age is how long the holder has had the lock, to about a second. It is zero if the server is older than 0.3.0.
+	Age     time.Duration
+	Left    time.Duration // the time left of the holder's lease, or of the minimum hold time if Kept is set
 	Kept    bool          // the lock has no holder any more, but is in its minimum hold time: see AtLeast
 	Waiters int           // how many others wait for the lock
 
-	GrantedAt time.Time     // the time of day of the grant, for people; zero if it is not known
-	AtMost    time.Duration // the grant's maximum time, if it has one and is not revoked yet
-	// Revocation is set if the grant was revoked and its holder may still be working. Left is then how long the lock
-	// stays unavailable at most.
+	GrantedAt time.Time     // the wall-clock time of the grant, for display only; zero if it is not known
+	AtMost    time.Duration // the limit set by the option AtMost; zero if there is none or the grant was revoked
+	// Revocation is set if the grant was revoked and its holder may still be working. Left is then the maximum time for
+	// which the lock remains unavailable.
 	Revocation *Revocation
-	// AlsoLost is how many other locks the holder may lose if this one is revoked. A client from before 0.3.0, and a
-	// caller of Renew, lose the whole session. A session counts as such until its first renewal. It is known only for
-	// the oldest holder of a lock.
+	// AlsoLost is how many other locks the holder may lose if this lock is revoked. Most holders lose only the revoked
+	// lock. But a client older than 0.3.0, or a holder that renews with Client.Renew, loses its whole session. Until a
+	// session's first renewal the servers can't tell which kind of holder it has, so they assume that the whole session
+	// would be lost. AlsoLost is set only for the oldest holder of a lock.
 	AlsoLost int
 
-	Seats   int    // what the request has asked for with the option Seats; else zero
+	Seats   int    // the number that the request passed to the option Seats, or zero without that option
 	Shared  bool   // the request has the option Shared
-	Seat    int    // the holder's permit of a semaphore, from 1; else zero
-	Place   uint64 // the holder's ID for a seat or a shared grant; zero for an exclusive one
+	Seat    int    // the number of the holder's seat, starting at 1; zero unless the lock is a semaphore
+	Place   uint64 // identifies this holder of a semaphore or a shared lock; zero for an exclusive lock
 	Holders int    // how many grants a semaphore or a shared lock has, this one included; zero for an exclusive lock
 
-	Identity string // the holder's, under access rules; empty from servers before 0.4.0
+	Identity string // the holder's identity under the access rules; empty if the server is older than 0.4.0
 }
 
 // Holder returns the current holder of the lock name, or the oldest one if it has several.
@@ -43,8 +45,9 @@ func (c *Client) Holder(ctx context.Context, name string) (Holder, error) {
 	return holderOf(shown.Lock, &shown), err
 }
 
-// Holders returns all holders of the lock name, the oldest first, or none if it is free. It reads many holders in
-// several pages, so one that comes or goes during the call may be listed or not.
+// Holders returns all holders of the lock name, the oldest first, or none if it is free. If the lock has many holders,
+// Holders reads them with several requests. A holder that acquires or releases the lock during the call may then be
+// listed or not.
 func (c *Client) Holders(ctx context.Context, name string) ([]Holder, error) {
 	page, err := c.Show(ctx, server.Show{Name: name})
 	if page.Lock.Token != 0 && page.Lock.Shape == lockfsm.Exclusive {

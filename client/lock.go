@@ -35,14 +35,15 @@ func (l *Lock) Name() string { return l.mutex.name }
 // because the resource rejects stale tokens.
 func (l *Lock) Token() uint64 { return l.grant.token }
 
-// Seat returns the number of the grant's permit, from 1, or zero if the lock is not a semaphore. See Seats.
+// Seat returns the number of the holder's seat in a semaphore, starting at 1, or zero if the lock is not a semaphore.
+// See Seats.
 func (l *Lock) Seat() int { return int(l.grant.seat) }
 
 // Held reports whether the lock is held now, according to the local clock. See Mutex.Held.
 func (l *Lock) Held() bool { return l.grant.held() }
 
 // Left returns how long the lock remains held if no further renewal is acknowledged, or zero if the lock is not held.
-// After a revocation, RevokedError.Left tells how long the work may take to stop.
+// After a revocation, RevokedError.Left returns how much time the holder has left to stop its work.
 func (l *Lock) Left() time.Duration { return l.grant.left() }
 
 // Context returns a context that is canceled when the lock is no longer held, and that carries the lock's token. See
@@ -50,8 +51,8 @@ func (l *Lock) Left() time.Duration { return l.grant.left() }
 func (l *Lock) Context() context.Context { return context.WithValue(l.grant.context(), lockKey{}, l) }
 
 // Unlock releases the lock, like Mutex.Unlock. Call it even if the lock was lost, so that other goroutines in this
-// process can acquire the same name. If the lock was already lost, the error matches ErrLost. Call it only when
-// the work has stopped, because a revoked lock passes on then.
+// process can acquire the same name. If the lock was already lost, the error matches ErrLost. Call Unlock only after
+// the work has stopped: if the lock was revoked, Unlock lets the servers grant it to the next waiter at once.
 func (l *Lock) Unlock(ctx context.Context) error {
 	if done := l.endTurn(); done != nil {
 		defer (*done)()
@@ -87,12 +88,13 @@ func (l *Lock) ended() error { return l.grant.ended() }
 func (l *Lock) unlocked() bool { return l.done.Load() == nil }
 
 // LockAgain reacquires the lock if it was lost, and returns the new grant. The new grant replaces l, so unlock only the
-// new one. LockAgain waits like Locks.Lock and, with AtLeast, also until the minimum time of the lost grant is over. No
-// other goroutine in this process can work in the caller's place meanwhile. LockAgain does not give a revoked grant
-// back, which counts as a holder until its lease has run out. The new grant of a semaphore may have another seat.
+// new one. LockAgain waits like Locks.Lock and, with AtLeast, also until the minimum time of the lost grant is over.
+// While LockAgain waits, the caller still counts as a holder within this process (see Locks), so no other goroutine can
+// start to work in its place. If the grant was revoked, LockAgain does not release it, so the servers count the revoked
+// grant as a holder until its lease has expired. With a semaphore, the new grant may have a different seat.
 //
-// If LockAgain fails, the caller must still unlock l. If l is still held, LockAgain returns l. After Unlock it returns
-// ErrNotHeld. It must not be called concurrently.
+// If LockAgain fails, the caller must still unlock l. If l is still held, LockAgain returns l. If l was already
+// unlocked, LockAgain returns ErrNotHeld. LockAgain must not be called concurrently.
 func (l *Lock) LockAgain(ctx context.Context) (*Lock, error) {
 	if l.unlocked() {
 		return nil, about("lock", l.Name(), ErrNotHeld)

@@ -23,7 +23,8 @@ func (c *Client) TryDoAll(ctx context.Context, names []string, work func(context
 }
 
 // DoAll is like Do for a set of locks, which it takes as LockAll does. The context passed to work carries their tokens
-// (see Tokens), and is canceled when any of them is lost. The others are released only when work has returned.
+// (see Tokens), and is canceled when any of them is lost. The remaining locks are released only after work has
+// returned.
 func (l *Locks) DoAll(ctx context.Context, names []string, work func(context.Context) error, options ...MutexOption) error {
 	set, err := l.LockAll(ctx, names, options...)
 	if err != nil {
@@ -41,23 +42,26 @@ func (l *Locks) TryDoAll(ctx context.Context, names []string, work func(context.
 	return during(ctx, set, work)
 }
 
-// LockAll is like Lock for 1 to 16 different names. The caller gets all locks or none. They are exclusive and have no
-// minimum or maximum time, so the only options are WithValue and MaxWait.
+// LockAll is like Lock for 1 to 16 different names. The caller gets all locks or none. The locks are exclusive and have
+// no minimum or maximum hold time, so the only options are WithValue and MaxWait.
 //
-// The locks are taken in one session, in the byte order of their names, so sets never deadlock with each other. Earlier
-// names are held while later ones are awaited. If one of them is lost meanwhile, LockAll releases the others and starts
-// again. It does the same, after a backoff, if it meets a limit or a quota, and fails if it is larger than the quota of
-// locks. If it fails, it releases them as Unlock does, which may take up to a second after ctx is done.
+// The locks are taken in one session, in the byte order of their names, so sets never deadlock with each other. LockAll
+// holds the locks that it already has while it waits for the next one. If it loses one of these locks during the wait,
+// it releases the rest and starts again. If the servers refuse a lock because a limit or a quota is reached, LockAll
+// also releases its locks, and starts again after a backoff. But if the set has more locks than the caller's quota
+// allows, LockAll fails. Whenever LockAll fails, it releases the locks that it has acquired, as Unlock does. This may
+// take up to a second after ctx is done.
 //
-// After the last grant, the servers confirm the earlier ones. LockAll fails if that takes longer than the limit of
-// WithServerTimeout.
+// After the last lock is granted, LockAll asks the servers to confirm that it still holds the earlier locks. LockAll
+// fails if the confirmation takes longer than the limit of WithServerTimeout.
 //
-// A set has no minimum or maximum time, because those of its first lock would run before the work can begin.
+// AtLeast and AtMost are not allowed for a set, because their time would start to run when the first lock is granted,
+// while the caller still waits for the other locks and can't begin its work.
 func (l *Locks) LockAll(ctx context.Context, names []string, options ...MutexOption) (*LockSet, error) {
 	return l.lockAll(ctx, names, lockfsm.Forever, options)
 }
 
-// TryLockAll is like LockAll, but does not wait, and has the errors of TryLock.
+// TryLockAll is like LockAll, but does not wait, and returns the same errors as TryLock.
 func (l *Locks) TryLockAll(ctx context.Context, names []string, options ...MutexOption) (*LockSet, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.client.serverTimeout())
 	defer cancel()

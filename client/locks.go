@@ -14,16 +14,20 @@ const DefaultTTL = 10 * time.Second
 // Locks acquires locks and manages the sessions that they need. It opens a session for the first lock, and a new one
 // whenever a session is lost, so a long-running program works again after an outage. It is safe for concurrent use.
 //
-// Goroutines that share a Client get a lock in the order of their calls, and are served as fairly as separate clients:
-// up to 1,000 callers of one name each have a place in the servers' queue. Further ones, and those that a limit or a
-// quota keeps out, wait in the process for a place.
+// Goroutines that share a Client get a lock in the order of their calls, and are served as fairly as separate clients
+// would be. For this purpose, up to 1,000 callers of one lock name each have their own request in the servers' queue.
+// Any further callers wait inside the process until they can join that queue. So do callers that the servers refuse
+// because a limit or a quota is reached.
 //
-// A caller counts as a holder until it calls Unlock, even if its lock was lost. So no two of them work under an
-// exclusive name at the same time, no writer works beside a reader, and no more work than a semaphore has seats. That
-// does not protect a seat: one that was lost may be granted to another goroutine before its holder has called Unlock.
-// A caller that is granted a lock while it would break these rules gives it back, and queues again after that Unlock.
+// Among the goroutines that share a Client, a caller counts as a holder until it calls Unlock, even if its lock was
+// lost. So two of these goroutines never work under the same exclusive lock at once, a writer never works at the same
+// time as a reader, and a semaphore never has more working goroutines than seats. If the servers grant a lock to a
+// caller that would break one of these rules, the caller releases the lock, and queues again after the earlier holder
+// has called Unlock. The rules do not cover seat numbers: if a goroutine loses its seat, another goroutine may be
+// granted the same seat before the first one has called Unlock.
 //
-// Calls with one TTL share a session. It stays open, and counts towards a quota, for one TTL after its last lock.
+// Calls that use the same TTL share a session. After its last lock is released, the session stays open for one more
+// TTL, and during that time it still counts towards the caller's quota of sessions.
 type Locks struct {
 	client *Client
 	pool   *sessionPool
@@ -62,7 +66,8 @@ func (c *Client) TryDo(ctx context.Context, name string, work func(context.Conte
 
 // Do acquires the lock name, waiting if necessary, and calls work while holding it. The context passed to work is
 // derived from ctx, is canceled when the lock is lost, and carries the fencing token (see Token). When work returns, Do
-// releases the lock, even if ctx is done. If ctx has a deadline, pass MaxWait, so that time is left for the work.
+// releases the lock, even if ctx is done. If ctx has a deadline, pass the option MaxWait, so that the wait for the lock
+// does not use up the time for the work.
 //
 // Do returns the error of work. If the lock was lost before work returned, the error also matches ErrLost; if work
 // nevertheless returned nil, it matches ErrLostAfterWork too. Test for ErrLostAfterWork before retrying the work. If
@@ -89,8 +94,9 @@ func (l *Locks) TryDo(ctx context.Context, name string, work func(context.Contex
 // during the wait, Lock queues again in a new session. It gives up if it can't open a session within the timeout of
 // WithServerTimeout. So if no server is reachable, Lock fails within that timeout plus the TTL. It returns the same
 // errors as NewSession and Mutex.Lock. If ctx is derived from the context of a lock with the same name, Lock fails
-// immediately, because it could deadlock. That includes a second seat, a second shared grant, and the upgrade of a
-// shared lock.
+// immediately, because the caller could end up waiting for itself. This rule also applies to semaphores and shared
+// locks: with such a ctx, a holder can't get a second seat or a second shared grant, and can't upgrade a shared lock to
+// an exclusive one.
 //
 // Call Unlock when the work is done, even if the lock was lost.
 func (l *Locks) Lock(ctx context.Context, name string, options ...MutexOption) (*Lock, error) {

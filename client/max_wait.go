@@ -8,15 +8,17 @@ import (
 	"lockd/lockfsm"
 )
 
-// MaxWait limits the wait for a lock, or for all locks of a set together, and not the work under it. At the limit the
-// error matches ErrTimedOut, as with Mutex.LockWithin. Even the shortest limit lets the servers grant a free lock.
-// Calls that don't wait, such as TryDo, ignore the option, and Forever means no limit.
+// MaxWait limits how long a call waits for a lock, or for all locks of a set together. It does not limit the work that
+// is done while the lock is held. When the limit is reached, the error matches ErrTimedOut, as with Mutex.LockWithin. A
+// lock that is free is granted however short the limit is. Calls that don't wait, such as TryDo, ignore the option. A
+// limit of Forever means no limit.
 //
-// Use it if ctx has a deadline that also applies to the work. An overloaded lock serves the caller that has waited for
-// longest, who would otherwise have no time left.
+// Use MaxWait if ctx has a deadline that also applies to the work. The lock always goes to the caller that has waited
+// longest. So if a lock has more callers than it can serve, then without MaxWait each caller gets the lock just before
+// its deadline, and has no time left for the work.
 //
-// The servers end the wait. If they don't answer, or keep refusing the request at a quota, the call fails about a
-// second after the limit, with an *OutOfTimeError.
+// The servers enforce the limit. If they don't answer, or keep refusing the request because a quota is used up, the
+// call fails about a second after the limit, with an *OutOfTimeError.
 func MaxWait(limit time.Duration) MutexOption {
 	return func(m *Mutex) {
 		if m.maxWait = max(limit, shortestWait); limit == Forever {

@@ -15,12 +15,12 @@ import (
 // Mutex is a named lock that all clients of the cluster share. Like a sync.Mutex, it is not reentrant. It is safe for
 // concurrent use.
 //
-// Unlock applies to the name, not to a particular grant. If goroutines share a Mutex and another client revokes one
-// goroutine's lock or releases it by its token, that goroutine's later Unlock may release the lock of the next
-// goroutine. The Lock that Locks returns does not have this problem.
+// Unlock releases whichever grant the Mutex has at that moment. This matters if goroutines share a Mutex. Suppose that
+// another client revokes goroutine A's lock or releases it by its token, and goroutine B then locks the Mutex. When A
+// later calls Unlock, it may release B's lock. The Lock that Locks returns does not have this problem.
 //
-// A Mutex has one grant at a time. With Seats or Shared, use one Mutex for each holder: Lock fails while the same Mutex
-// is held or awaited.
+// A Mutex has one grant at a time. With Seats or Shared, use one Mutex for each holder, because Lock then fails if the
+// same Mutex is already held or another call is waiting for it.
 type Mutex struct {
 	session *Session
 	name    string
@@ -67,9 +67,10 @@ func (m *Mutex) Name() string { return m.name }
 // and cancels the request in the background. The other possible errors are a *RefusedError, ErrLost, ErrUnknownOutcome
 // and ErrClosed.
 //
-// If ctx has a deadline, the request leaves the queue a few round trips before it, so that an overloaded lock is not
-// granted to callers that are about to give up. Lock still returns only at the deadline. A request that a quota has
-// delayed may stay in the queue until then.
+// If ctx has a deadline, the servers remove the request from the queue a few round trips before the deadline. This
+// keeps a lock with a long queue from being granted to callers that are about to give up. Lock still returns only at
+// the deadline. If the request joined the queue late because a quota was used up, it may stay in the queue until the
+// deadline.
 func (m *Mutex) Lock(ctx context.Context) error { return m.acquire(ctx, lockfsm.Forever) }
 
 // TryLock is like Lock, but does not wait. If the lock has another holder, the error matches ErrBusy.
@@ -141,16 +142,17 @@ func (m *Mutex) outcome(operation string, event session.Event) error {
 	panic(fmt.Sprintf("client: %T is no answer to %s", event, operation))
 }
 
-// Unlock releases the lock and returns when the servers have answered. The lock counts as not held from the start of
-// the call, whatever they answer. If ctx is done first, or was already done, Unlock gives the servers one second in
-// total, then returns the context's error and continues in the background.
+// Unlock releases the lock and returns when the servers have answered. Held returns false from the start of the call,
+// whatever the servers answer. If ctx is done first, or was already done, Unlock gives the servers one second in total,
+// then returns the context's error and continues in the background.
 //
 // The other possible errors are ErrNotHeld if the lock was not held, ErrLost if it was already lost, ErrClosed if
-// closing the session released it, and a *RefusedError if another client released it by its token. The last case can go
-// unnoticed if the request had to be retried while a Lock call of the same session had been waiting for more than a
-// thousand requests.
+// closing the session released it, and a *RefusedError if another client released it by its token. Unlock may miss such
+// a release by another client, but only if two things coincide: this client had to retry the unlock request, and a Lock
+// call of the same session was still waiting after more than a thousand later requests.
 //
-// If the lock was revoked, Unlock lets it pass on before its lease has run out, and the error matches ErrRevoked.
+// If the lock was revoked, the error matches ErrRevoked. Unlock then lets the servers grant the lock to the next waiter
+// without waiting for the lease to expire.
 func (m *Mutex) Unlock(ctx context.Context) error {
 	const operation = "unlock"
 	g := m.grant.Swap(nil)
@@ -193,8 +195,8 @@ func (m *Mutex) Token() uint64 {
 	return 0
 }
 
-// Seat returns which permit of a semaphore the latest grant has, from 1. It is zero for other locks, before the first
-// grant and after Unlock.
+// Seat returns the number of the semaphore seat that the latest grant has. Seats are numbered from 1. Seat returns zero
+// if the lock is not a semaphore, before the first grant, and after Unlock.
 func (m *Mutex) Seat() int {
 	if g := m.grant.Load(); g != nil {
 		return int(g.seat)
@@ -202,9 +204,9 @@ func (m *Mutex) Seat() int {
 	return 0
 }
 
-// Place returns the holder's ID, which is the position of the latest granted request in the servers' log, or zero
-// before the first grant and after Unlock. Requests for one lock are granted in the order of their places. The place
-// tells the holders of a shared lock apart, which have the same token.
+// Place returns the place of the latest grant, which is the position of the granted request in the servers' log. It
+// returns zero before the first grant and after Unlock. Requests for one lock are granted in the order of their places.
+// The holders of a shared lock all have the same token, so the place is what identifies each of them.
 func (m *Mutex) Place() uint64 {
 	if g := m.grant.Load(); g != nil {
 		return g.place
@@ -213,8 +215,9 @@ func (m *Mutex) Place() uint64 {
 }
 
 // Held reports whether the lock is held now, according to the local clock. It becomes false before another client can
-// be granted the lock. The exception is a virtual machine that its host has paused, because no clock in the guest
-// counts the pause. Held never blocks and sends no request.
+// be granted the lock. One exception is a virtual machine that its host has paused, because no clock in the guest
+// counts the pause. The other is a lock that another client frees by force, with Client.Release, Client.CloseSession or
+// RevokeOptions.Now. Held never blocks and sends no request.
 func (m *Mutex) Held() bool {
 	g := m.grant.Load()
 	return g != nil && g.held()
@@ -234,8 +237,8 @@ func (m *Mutex) Context() context.Context {
 }
 
 // Locker returns m as a sync.Locker, for code that uses neither contexts nor errors. The Locker waits indefinitely and
-// panics on any error. Only its Unlock notices that the lock was lost, which is too late for code that must be sure to
-// hold it.
+// panics on any error. If the lock is lost, the caller finds out only when the Locker's Unlock panics. That is too late
+// for code that must be sure that it holds the lock.
 func (m *Mutex) Locker() sync.Locker { return locker{m} }
 
 type locker struct{ mutex *Mutex }

@@ -10,26 +10,29 @@ import (
 	"time"
 )
 
-// Observation describes a wait for a lock, or a hold of one, that has ended.
+// Observation describes a period that has ended: either a wait for a lock, or a hold, which is the time for which a
+// caller had a lock.
 type Observation struct {
 	Kind  string   // "wait" or "hold"
-	Name  string   // of the lock, or the first of Names
-	Names []string // of a set, in the caller's order, or the one name of a single lock
+	Name  string   // the name of the lock; for a set of locks, the first of Names
+	Names []string // the names of a set of locks in the caller's order; for a single lock, only its name
 
-	// Outcome is "granted", "busy", "canceled" or "failed" for a wait, and "released" or "lost" for a hold. A wait that
-	// its context ends is "canceled", also at a deadline, but "failed" if its error is an *OutOfTimeError.
+	// Outcome is "granted", "busy", "canceled" or "failed" for a wait, and "released" or "lost" for a hold. If a wait
+	// ends because its context is canceled or reaches its deadline, the outcome is "canceled". But if the deadline
+	// passes and the error is an *OutOfTimeError, the outcome is "failed".
 	Outcome string
 
 	Start    time.Time
-	Duration time.Duration // a hold ends when Unlock is called
+	Duration time.Duration // how long the wait or the hold lasted; a hold ends when Unlock is called
 }
 
 // WithObserver makes the client call observe when a call that asks for a lock returns, and when that lock is unlocked.
-// A lock that is never unlocked, such as that of Grab, has no observation of its hold. ctx has the values of the
-// context with which the lock was asked for, and is never canceled.
+// If a lock is never unlocked, as with Grab, observe is called only for the wait. The ctx passed to observe has the
+// values of the context of the call that asked for the lock, but is never canceled.
 //
-// observe runs in the caller's goroutine, so it must be safe for concurrent use. If it is slow it delays that caller,
-// whose lock is renewed meanwhile. A panic in it is logged, and does not reach the caller.
+// observe runs in the caller's goroutine, so it must be safe for concurrent use. A slow observe delays that caller, but
+// the client keeps renewing the caller's lock in the meantime. If observe panics, the client logs the panic, and the
+// panic does not reach the caller.
 func WithObserver(observe func(ctx context.Context, o Observation)) Option {
 	return func(s *settings) { s.observer = observe }
 }

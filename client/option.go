@@ -99,25 +99,27 @@ func WithLogger(logger *slog.Logger) Option {
 const defaultServerTimeout = 10 * time.Second
 
 // WithServerTimeout limits how long NewSession, Locks.TryDo and Locks.TryLock wait for servers that are unreachable or
-// have no leader. Do and Lock can't distinguish an outage from a long queue until their session is lost, so they fail
-// within limit plus the TTL. The option does not limit the wait for another holder. By default, NewSession waits until
-// its context is done, and the other calls use a limit of ten seconds. The limit also applies when DoAll and LockAll
-// confirm their locks after the last grant.
+// have no leader. Do and Lock can't distinguish an outage from a long queue until their session is lost, which takes up
+// to one TTL. So during an outage they fail within limit plus the TTL. The option does not limit the wait for another
+// holder. By default, NewSession waits until its context is done, and the other calls use a limit of ten seconds. The
+// limit also applies to the last step of DoAll and LockAll, in which the servers confirm that all locks of the set are
+// still held.
 func WithServerTimeout(limit time.Duration) Option {
 	return func(s *settings) { s.timeout = limit }
 }
 
 // WithDialer makes the client open all connections with dial, for example through SSH or SOCKS. dial is called with the
 // endpoints and with the address that the leader advertises, which need not be an endpoint. If dial can't reach the
-// leader, another server relays the traffic. While a call of dial takes longer than two seconds, the client makes a
-// second one beside it, and uses the first connection that it gets. For a gRPC connection, the context of dial ends
-// as soon as the connection is set up, or after four seconds; that limit doubles when it is exceeded, up to sixteen.
+// leader, another server relays the traffic. If a call of dial has not returned after two seconds, the client calls
+// dial a second time in parallel, and uses whichever connection is ready first. For a gRPC connection, the context
+// passed to dial is canceled as soon as the connection is set up, or after a timeout of four seconds. Each time this
+// timeout expires, it doubles for the next attempt, up to sixteen seconds.
 func WithDialer(dial func(ctx context.Context, address string) (net.Conn, error)) Option {
 	return func(s *settings) { s.dial = dial }
 }
 
-// WithDialOptions adds options for gRPC connections. If any are given, the client uses only gRPC and no framed
-// connections.
+// WithDialOptions adds options for gRPC connections. If any are given, the client uses only gRPC and never lockd's own
+// framed protocol.
 func WithDialOptions(options ...grpc.DialOption) Option {
 	return func(s *settings) { s.dialing = append(s.dialing, options...) }
 }

@@ -24,12 +24,14 @@ import (
 // CheckOption configures a Check.
 type CheckOption func(*server.Check)
 
-// ByLease lets the leader answer from its leader lease, like the Lease field of the other queries. This saves a round
-// trip between the servers. The answer is reliable as long as no server's clock drifts by more than 0.1 %; the clock of
-// a virtual machine that its host pauses exceeds that. Queries without this option do not depend on clocks.
+// ByLease lets the leader answer a Check without first confirming with the other servers that it is still the leader.
+// The leader relies on its leader lease instead, which is the time during which no other leader can be elected. This
+// saves a round trip between the servers. The Lease field of the other queries has the same effect. The answer is
+// reliable as long as no server's clock drifts by more than 0.1 %. The clock of a virtual machine breaks this limit
+// when the host pauses the machine. Queries without this option do not depend on clocks.
 func ByLease() CheckOption { return func(check *server.Check) { check.Lease = true } }
 
-// Check asks the servers whether the lock name is held under token.
+// Check asks the servers whether the lock name is currently held with the given fencing token.
 func (c *Client) Check(ctx context.Context, name string, token uint64, options ...CheckOption) (server.Checked, error) {
 	check := server.Check{Name: name, Token: lockfsm.Token(token)}
 	for _, option := range options {
@@ -48,8 +50,8 @@ func (c *Client) List(ctx context.Context, page server.List) (server.Listed, err
 	return query[server.Listed](ctx, c, "list", page.Prefix, page)
 }
 
-// Sessions returns a page of sessions in the order of their IDs. With access rules, an identity that may not see all
-// names gets only its own.
+// Sessions returns a page of sessions in the order of their IDs. If the access rules do not allow the caller to see all
+// lock names, the page has only the sessions of the caller's own identity.
 func (c *Client) Sessions(ctx context.Context, page server.Sessions) (server.SessionsListed, error) {
 	return query[server.SessionsListed](ctx, c, "sessions", "", page)
 }
@@ -58,8 +60,9 @@ func (c *Client) Sessions(ctx context.Context, page server.Sessions) (server.Ses
 const transferTimeout = time.Minute
 
 // Transfer transfers leadership to the member whose ID is to, or to the most suitable member if to is zero. It returns
-// the ID of the new leader. A member that does not answer the leader is refused. Writes pause during a transfer, so one
-// that may have begun is not retried: the error then matches ErrUnknownOutcome.
+// the ID of the new leader. If the chosen member does not answer the leader, the transfer is refused. Writes pause
+// during a transfer, so the client does not retry a transfer that may already have begun. In that case the error
+// matches ErrUnknownOutcome.
 func (c *Client) Transfer(ctx context.Context, to uint64) (leader uint64, err error) {
 	u := c.newCall("transfer-leader", "", &lockdv1.TransferLeaderRequest{To: to})
 	u.timeout, u.unrepeatable = transferTimeout, true
@@ -70,36 +73,40 @@ func (c *Client) Transfer(ctx context.Context, to uint64) (leader uint64, err er
 
 // ChangeMembers adds, promotes and removes members in one step, and returns the resulting voters and learners. It is
 // not idempotent: if an earlier attempt made the change but its reply was lost, the retry is refused as an invalid
-// change, and the error is ErrUnknownOutcome. Status then shows the membership.
+// change, and the error is ErrUnknownOutcome. In that case, call Status to see the current members.
 func (c *Client) ChangeMembers(ctx context.Context, change server.ChangeMembers) (server.MembersChanged, error) {
 	return query[server.MembersChanged](ctx, c, "change-members", "", change)
 }
 
-// Init bootstraps a cluster whose initial members wait for that, and returns when it has a leader. Its tokens are
-// higher than those of the earlier cluster that has granted the token above; pass zero if there was none. In an
-// existing cluster Init changes nothing. All later tokens are higher than last.
+// Init bootstraps a cluster whose initial members are running and waiting to be initialized, and returns when the
+// cluster has a leader. If the cluster replaces an earlier one, set above to any token that the earlier cluster
+// granted: the new cluster's tokens are then higher than all tokens of the earlier cluster. Otherwise pass zero. In a
+// cluster that is already bootstrapped, Init changes nothing. Every token that the cluster grants after the call is
+// higher than the result last.
 func (c *Client) Init(ctx context.Context, above uint64) (last uint64, err error) {
 	answer, err := query[server.Initialized](ctx, c, "init", "", server.Init{Above: lockfsm.Token(above)})
 	return uint64(answer.Last), err
 }
 
-// DisableRules lets members serve clients without access rules again. The leader's rules must only report, and must
-// give the caller the right to manage all the same.
+// DisableRules allows members that have no access rules to serve clients again. Once a cluster has enforced access
+// rules, such members refuse clients until DisableRules is called. The call succeeds only if the leader's rules are in
+// report-only mode. The rules must also give the caller the right to manage the cluster: this right is checked even in
+// report-only mode.
 func (c *Client) DisableRules(ctx context.Context) error {
 	_, err := c.ask(ctx, "disable access rules", "", &lockdv1.DisableRulesRequest{})
 	return c.explainUnsupported(ctx, err, "the call", lockfsm.AccessVersion)
 }
 
 // Renew renews a session for its full TTL. It is meant for sessions that no client renews automatically, such as those
-// of Grab. If a lock of the session was revoked, the session is not renewed, and the error wraps a *RevokedError. Stop
-// the work then, and call Release.
+// of Grab. If a lock of the session was revoked, the session is not renewed, and the error wraps a *RevokedError. If
+// you get that error, stop the work and call Release.
 func (c *Client) Renew(ctx context.Context, session uint64) error {
 	_, err := c.ask(ctx, "renew", fmt.Sprint(session), &lockdv1.RenewSessionRequest{Session: session})
 	return err
 }
 
 // CloseSession closes a session, and the servers grant its locks to the next waiters. If the session does not exist,
-// the error matches ErrLost. Events and histories report the end of its locks as "forced".
+// the error matches ErrLost. Watch and History report that the session's grants ended with the cause "forced".
 func (c *Client) CloseSession(ctx context.Context, session uint64) error {
 	u := c.newCall("close", fmt.Sprint(session), &lockdv1.CloseSessionRequest{Session: session, Forced: true})
 	_, err := u.run(ctx)
@@ -109,23 +116,26 @@ func (c *Client) CloseSession(ctx context.Context, session uint64) error {
 	return err
 }
 
-// Release releases the lock name if it is held under token, regardless of who holds it. ErrUnknownOutcome means that
-// an earlier attempt whose reply was lost may have released it, and that the retry was refused, usually because the
-// token is stale by then. To take a lock from a holder that may still be working, use Revoke.
+// Release releases the lock name if it is held with the given token, regardless of who holds it. If the reply to a
+// first attempt is lost and the servers refuse the retry, usually because the token is stale by then, the error is
+// ErrUnknownOutcome: the first attempt may have released the lock. To take a lock from a holder that may still be
+// working, use Revoke.
 //
-// The token of a shared lock is refused, because all its holders have it. Use ReleaseAt.
+// Release can't release a shared lock, because all its holders have the same token. Use ReleaseAt to select one holder.
 func (c *Client) Release(ctx context.Context, name string, token uint64) error {
 	return c.ReleaseAt(ctx, name, token, 0)
 }
 
-// ReleaseAt is Release for the grant at place, as in a Grant or a Holder. place may be zero unless the lock is shared.
+// ReleaseAt is like Release, but place selects one holder of the lock. Take its value from Grant.Place or Holder.Place.
+// The value may be zero unless the lock is shared.
 func (c *Client) ReleaseAt(ctx context.Context, name string, token, place uint64) error {
 	_, err := c.ask(ctx, "release", name, &lockdv1.ReleaseRequest{Name: name, Token: token, Place: place})
 	return err
 }
 
-// Status returns how the server at endpoint sees itself and the cluster. It asks once, and again only if it is denied
-// and the client's credential or certificate may have changed.
+// Status returns how the server at endpoint sees itself and the cluster. Status does not retry, with one exception: if
+// the server does not accept the client's credential or certificate, and that credential or certificate may have
+// changed since, Status asks a second time.
 func (c *Client) Status(ctx context.Context, endpoint string) (server.Inspected, error) {
 	at := slices.Index(c.endpoints, strings.TrimSpace(endpoint))
 	if at < 0 {
@@ -158,8 +168,8 @@ type BackupInfo struct {
 }
 
 // Backup writes a backup from which a new cluster can be started with lockd snapshot restore. The backup holds the
-// state of all locks and sessions at one confirmed point in time, in the format that lockfsm.Restore reads. Nothing is
-// written until the whole backup has been received.
+// state of all locks and sessions at one point in time. The server first confirms that this state is up to date. The
+// backup is in the format that lockfsm.Restore reads. Nothing is written until the whole backup has been received.
 func (c *Client) Backup(ctx context.Context, to io.Writer) (BackupInfo, error) {
 	u := &unaryCall{client: c, operation: "backup", try: saveSnapshot, timeout: time.Hour}
 	answer, err := u.run(ctx)

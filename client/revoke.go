@@ -14,12 +14,14 @@ import (
 )
 
 // AtMost revokes the grant when it has lasted for the duration atMost, so that a job which hangs while its process
-// keeps renewing does not block the others for ever. The holder learns of that as of a call of Revoke: the lock's
-// context is canceled with a *RevokedError. The lock passes on when the holder unlocks it, and at the latest one TTL
-// after the revocation. Zero means no maximum time. Otherwise atMost must not be less than the duration of AtLeast.
+// keeps renewing does not block other clients for ever. The holder is notified in the same way as after Client.Revoke:
+// the lock's context is canceled with a *RevokedError. The lock goes to the next waiter when the holder unlocks it, and
+// at the latest one TTL after the revocation. Zero means no maximum time. Otherwise atMost must not be less than the
+// duration of AtLeast.
 //
-// The client renews when the maximum time is over, so it usually learns of the revocation at once. If an election has
-// delayed that, it learns of it with its next renewal.
+// A client learns of a revocation from the answer to a renewal. It sends a renewal as soon as atMost has passed, so it
+// usually learns of the revocation at once. If a leader election has delayed the revocation, the client learns of it at
+// its next renewal.
 //
 // All members of the cluster must support this option. Otherwise the error matches errors.ErrUnsupported and names the
 // members that are too old or have not been heard from.
@@ -34,35 +36,40 @@ type RevokeOptions struct {
 	// By and Reason tell the holder and the lock's history who revokes the grant, and why. Each is at most 255 bytes of
 	// text without control characters. The default of By is the client's owner (see WithOwner).
 	By, Reason string
-	// Now passes the lock on at once, although its holder may still be working. That is safe only if every resource
-	// checks fencing tokens.
+	// Now makes the lock available to the next waiter at once, although the revoked holder may still be working. That
+	// is safe only if every resource checks fencing tokens.
 	Now bool
-	// Place is the ID of one holder of a semaphore or a shared lock: see Holders. A shared token needs it.
+	// Place is the ID of one holder of a semaphore or a shared lock: see Holders. If Token is the token of a shared
+	// lock, Place is required, because all holders have that token.
 	Place uint64
 }
 
 // Revoked is the result of Revoke.
 type Revoked struct {
-	Token uint64 // of the grant
-	// Over says that the grant had already ended. An earlier attempt of the same call, whose answer was lost, may have
-	// ended it.
+	Token uint64 // the fencing token of the revoked grant
+	// Over is true if the grant had already ended when the request arrived. This can also happen if an earlier attempt
+	// of the same call ended the grant, and the answer to that attempt was lost.
 	Over bool
-	// Left is how long the lock stays unavailable at most, not counting the time for which the cluster has no leader.
-	// Zero means that it has passed on, or is free.
-	Left  time.Duration
-	Place uint64 // the holder's ID for a seat or a shared grant, if it was given or looked up
+	// Left is the maximum time for which the lock remains unavailable, not counting any time in which the cluster has
+	// no leader. Zero means that the lock is already free or has gone to the next waiter.
+	Left time.Duration
+	// Place identifies the revoked holder of a semaphore or a shared lock. It is set if the caller passed
+	// RevokeOptions.Place, or if the call looked up the holder itself.
+	Place uint64
 }
 
 // Revoke takes the lock name from its holder, safely: the lock stays unavailable until the holder has stopped its work
 // and unlocked it, or until the lease that the holder was promised has run out. The holder learns of the revocation at
-// its next renewal. Revoke does not wait for that.
+// its next renewal. Revoke returns without waiting for the holder.
 //
 // Revoke affects one grant and never a later one, however often the request is retried. To see the consequences first,
-// call Holder, look at AlsoLost, and pass that Token. If the lock has several holders and options selects none of them,
-// the error is a *RefusedError: see RevokeAll.
+// call Holder: its AlsoLost says how many other locks the holder may lose. Then pass the holder's Token in options, so
+// that Revoke affects only the grant that you looked at. If the lock has several holders and options selects none of
+// them, the error is a *RefusedError: see RevokeAll.
 //
 // If options.Token is zero and the lock is free, the error matches ErrNotHeld. Until all members of the cluster support
-// revocations, it matches errors.ErrUnsupported and names the members that are too old or have not been heard from.
+// revocations, the error matches errors.ErrUnsupported and names the members that are too old or have not been heard
+// from.
 func (c *Client) Revoke(ctx context.Context, name string, options RevokeOptions) (Revoked, error) {
 	if err := options.refuse(name); err != nil {
 		return Revoked{}, err
@@ -88,9 +95,10 @@ const revoking = "revoke"
 const maxRevoking = 32
 
 // RevokeAll looks up the holders of the lock name, and revokes each as Revoke does. If options has a token or a place,
-// it revokes only those that match. If there is none, the error matches ErrNotHeld.
+// RevokeAll revokes only the holders that match. If no holder matches, the error matches ErrNotHeld.
 //
-// It is not atomic, and leaves later holders alone. With an error, it returns the revocations that have succeeded.
+// RevokeAll is not atomic: a client that gets the lock after the lookup is not revoked. If RevokeAll fails, it returns
+// the revocations that have succeeded, together with the error.
 func (c *Client) RevokeAll(ctx context.Context, name string, options RevokeOptions) ([]Revoked, error) {
 	if err := options.refuse(name); err != nil {
 		return nil, err

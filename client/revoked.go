@@ -12,9 +12,10 @@ import (
 
 // Revocation says who has taken a grant from its holder, and why.
 type Revocation struct {
-	By     string // as in RevokeOptions
+	By     string // who revoked the grant: see RevokeOptions.By
 	Reason string
-	// AtMost is the grant's maximum time, if its end has revoked the grant. By and Reason are empty then.
+	// AtMost is the time limit of the option AtMost, if reaching that limit caused the revocation. By and Reason are
+	// then empty.
 	AtMost time.Duration
 }
 
@@ -43,9 +44,9 @@ func revocationOf(r *lockfsm.Revocation) *Revocation {
 // RevokedError reports that a grant was revoked. It matches ErrRevoked and ErrLost. It is the cause of the lock's
 // context, and is wrapped by the errors of Do, Unlock and Renew.
 type RevokedError struct {
-	Name       string // of the lock
-	Token      uint64 // of the grant
-	Place      uint64 // the holder's ID, if the grant is a seat or shared
+	Name       string // the name of the lock
+	Token      uint64 // the fencing token of the revoked grant
+	Place      uint64 // identifies the holder, if the lock is a semaphore or a shared lock
 	Revocation Revocation
 
 	grant *grant        // nil: this process did not hold the lock
@@ -61,9 +62,9 @@ func (e *RevokedError) Error() string { return "the lock was " + e.Revocation.St
 // Unwrap returns ErrRevoked.
 func (e *RevokedError) Unwrap() error { return ErrRevoked }
 
-// Left returns how long the work under the lock may still take to stop, according to the local clock. No other client
-// is granted the lock during that time, unless it was revoked with RevokeOptions.Now. Renewals of the session don't
-// extend it. It is zero after Unlock, and after the session has ended.
+// Left returns how much time the holder has left to stop its work, according to the local clock. No other client is
+// granted the lock during that time, unless the lock was revoked with RevokeOptions.Now. Renewals of the session don't
+// extend the time. Left returns zero after Unlock, and after the session has ended.
 func (e *RevokedError) Left() time.Duration {
 	if e.grant == nil || e.grant.disowned.Load() {
 		return 0

@@ -17,10 +17,10 @@ type State = session.State
 
 // The states of a session that was opened.
 const (
-	StateHeld     = session.Safe     // its locks are held
-	StateJeopardy = session.Jeopardy // its locks are held, but a renewal is overdue
+	StateHeld     = session.Safe     // the session's locks are held
+	StateJeopardy = session.Jeopardy // the session's locks are held, but a renewal is overdue
 	StateLost     = session.Gone     // no lock is held; this state is final
-	StateClosed   = session.Closed   // the caller closed it: no lock is held
+	StateClosed   = session.Closed   // the caller closed the session, so no lock is held
 )
 
 // Session is a session on the servers, which the client renews in the background. It is safe for concurrent use.
@@ -192,8 +192,9 @@ func (s *Session) Changes() <-chan State { return s.changes }
 func (s *Session) Done() <-chan struct{} { return s.done }
 
 // Err returns why the session has ended: ErrLost, ErrClosedByOthers (which matches ErrLost) or ErrClosed. It returns
-// nil while the session is alive. Like State, it reads the clock. If the session was lost because the servers no longer
-// accepted the client's credential or identity, the error matches ErrLost and ErrDenied.
+// nil while the session is alive. Like State, Err checks the local clock, so it reports an expired lease immediately.
+// If the session was lost because the servers no longer accepted the client's credential or identity, the error matches
+// ErrLost and ErrDenied.
 func (s *Session) Err() error {
 	if s.State() == StateLost {
 		s.step(session.Timeout{}) // a process that was stopped may not have noticed yet
@@ -214,8 +215,8 @@ func (s *Session) reason() error {
 // Close closes the session, and the servers grant its locks to the next waiters. It returns when the servers have
 // confirmed this or the lease has expired. If ctx is done first, or was already done, Close gives the servers one
 // second in total and then continues in the background. It is safe to call Close again. It returns ErrLost if the
-// session was already lost, ErrDenied if the servers deny the request, or the context's error. Revoked locks pass on,
-// too, so stop all work first.
+// session was already lost, ErrDenied if the servers deny the request, or the context's error. Close also lets the
+// servers grant the session's revoked locks to the next waiters, so stop all work before you call it.
 func (s *Session) Close(ctx context.Context) error {
 	grace := time.NewTimer(answerGrace)
 	defer grace.Stop()

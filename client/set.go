@@ -61,8 +61,9 @@ func (s *LockSet) ended() error {
 	return nil
 }
 
-// Unlock releases all locks, like Lock.Unlock. Call it when the work has stopped, even if the set was lost: the locks
-// that were not lost themselves stay taken until then. If one was lost, the error names it and matches ErrLost.
+// Unlock releases all locks, like Lock.Unlock. Call Unlock when the work has stopped, even if one of the locks was
+// lost, because the other locks stay taken until Unlock is called. If a lock was lost, the error names that lock and
+// matches ErrLost.
 func (s *LockSet) Unlock(ctx context.Context) error {
 	if s.unlocked.Swap(true) {
 		return about("unlock", s.parts[0].Name(), ErrNotHeld)
@@ -102,7 +103,8 @@ func (s *LockSet) giveBack(ctx context.Context) error {
 }
 
 // Tokens returns the fencing tokens that DoAll, TryDoAll or LockSet.Context stored in ctx, in the order of the names.
-// Token returns the first of them. For the context of a single lock, Tokens returns its one token, and otherwise nil.
+// Token returns the first of them. If ctx belongs to a single lock, Tokens returns a slice with that lock's token. If
+// ctx belongs to no lock, Tokens returns nil.
 func Tokens(ctx context.Context) []uint64 {
 	switch lock, is := ctx.Value(lockKey{}).(*Lock); {
 	case !is:

@@ -7,20 +7,23 @@ import (
 	"lockd/lockfsm"
 )
 
-// Seats makes the lock a semaphore with at most n holders, from 1 to 10,000. Each holder gets the lowest free seat (see
-// Seat) and a token of its own. Treat each seat as a resource of its own (see fence.SeatKey): otherwise the newest
-// holder would fence out the others.
+// Seats makes the lock a semaphore with at most n holders. n must be between 1 and 10,000. The semaphore has n numbered
+// permits, which are called seats. Each holder gets the lowest free seat (see Seat) and a token of its own. When you
+// check tokens, treat each seat as a separate resource (see fence.SeatKey). Otherwise the resource would see the newest
+// holder's token, and then reject the lower tokens of all other holders.
 //
-// Callers may disagree about n. One enters while the holders are fewer than its own n and than that of every holder.
-// Exclusive and shared requests for the name wait until all seats are free, and later requests wait behind them.
+// Callers may pass different values of n. A caller gets a seat only if the number of holders is less than its own n,
+// and also less than the n of every current holder. Exclusive and shared requests for the name wait until all seats are
+// free, and later requests wait behind them.
 //
 // All members of the cluster must support this option. Otherwise the error matches errors.ErrUnsupported and names the
 // members that are too old or have not been heard from.
 func Seats(n int) MutexOption { return withShape(lockfsm.Seats(n)) }
 
-// Shared holds the lock together with any other callers that use this option, as the read side of a reader-writer lock
-// whose writers use no option. A reader waits behind a waiting writer. Readers that hold the lock together have the
-// same token, which is for the shared reads of package fence. A reader can't upgrade its lock: it has to unlock first.
+// Shared asks for a shared lock, which any number of callers with this option can hold together. It is the read side of
+// a reader-writer lock. A writer asks for the same name without the option. A reader waits behind a waiting writer.
+// Readers that hold the lock together have the same token, so a resource should check that token as a shared read (see
+// fence.Guard.ReadShared). A reader can't upgrade its lock: it has to unlock first.
 //
 // Shared can't be combined with Seats. All members of the cluster must support it, as for Seats.
 func Shared() MutexOption { return withShape(lockfsm.Shared) }
@@ -37,8 +40,8 @@ func withShape(shape lockfsm.Shape) MutexOption {
 	}
 }
 
-// Seat returns the number of the permit, from 1, of the lock whose token Token returns. It is zero unless that lock is
-// a semaphore.
+// Seat returns the seat number, starting at 1, of the lock that Do, TryDo or Lock.Context stored in ctx. It returns
+// zero unless that lock is a semaphore (see Seats).
 func Seat(ctx context.Context) int {
 	if lock, is := ctx.Value(lockKey{}).(*Lock); is {
 		return lock.Seat()

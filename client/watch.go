@@ -21,21 +21,23 @@ const watchSilence = 10 * time.Second
 // WatchOption configures a Watch.
 type WatchOption func(*watch)
 
-// WatchFrom begins after the event that has this Cursor, instead of with the present state. If the server no longer has
-// all events since then, the watch begins with EventReset and the present state anyway. An empty cursor has no effect.
+// WatchFrom makes a watch resume after the event whose Cursor is cursor, instead of beginning with the current state.
+// If the server no longer has all events since then, the watch begins with EventReset and the current state anyway. An
+// empty cursor has no effect.
 func WatchFrom(cursor string) WatchOption { return func(w *watch) { w.cursor = cursor } }
 
-// Watch returns the present state of the locks whose names begin with prefix, and then all their events in the order of
-// the servers' log. No event is missed or delivered twice. If the loop over the events is so slow that the server no
-// longer has the next one, it gets EventReset and the present state again.
+// Watch returns the current state of the locks whose names begin with prefix, and then all their events in the order of
+// the servers' log. No event is missed or delivered twice. If the caller reads the events so slowly that the server no
+// longer has the next one, the caller receives EventReset and then the current state again.
 //
-// Any member serves a watch. If that member fails, loses contact with the leader or is silent for ten seconds, the
-// watch goes on at the next server, for as long as it takes. Meanwhile no EventProgress arrives. Events may be late, so
-// never conclude from them that you hold a lock.
+// Any member can serve a watch. If that member fails, loses contact with the leader or is silent for ten seconds, the
+// client resumes the watch at the next server. It keeps trying the servers, without a time limit, until one serves the
+// watch. No EventProgress arrives in the meantime. Events may be late, so never conclude from them that you hold a
+// lock.
 //
-// An error is the last element of the sequence. It matches the context's error, ErrClosed, ErrDenied, or
-// errors.ErrUnsupported if the servers are too old; or it is a *RefusedError for an invalid prefix or cursor. Each loop
-// over the sequence is a watch of its own.
+// If the sequence yields an error, the sequence ends there. The error matches the context's error, ErrClosed,
+// ErrDenied, or errors.ErrUnsupported if the servers are too old. For an invalid prefix or cursor, the error is a
+// *RefusedError. Each range loop over the sequence starts a separate watch.
 func (c *Client) Watch(ctx context.Context, prefix string, options ...WatchOption) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		w := &watch{call: unaryCall{client: c, operation: "watch", subject: prefix}, yield: yield}

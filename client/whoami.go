@@ -7,8 +7,9 @@ import (
 	"lockd/wire/lockdv1"
 )
 
-// WhoAmI returns the client's identity, and its rights by the access rules of the first server that answers. It needs
-// no right, and no leader. If the servers are too old, the error matches errors.ErrUnsupported.
+// WhoAmI returns the client's identity, and the rights that this identity has under the access rules of the first
+// server that answers. The call requires no particular right, and works even if the cluster has no leader. If the
+// servers are too old, the error matches errors.ErrUnsupported.
 func (c *Client) WhoAmI(ctx context.Context) (server.Caller, error) {
 	const operation = "whoami"
 	answer, err := c.askNewer(ctx, operation, "", &lockdv1.WhoAmIRequest{})
