@@ -7,8 +7,8 @@ import (
 )
 
 // Calibrate tests the checkers. For each way in which a lock or its resource can fail, it has one small broken history,
-// which must fail, and a correct variant, which must pass. The error names the first history with a wrong verdict.
-// Calibrate takes a few milliseconds. Run it before you trust a verdict.
+// which must fail, and a correct variant, which must pass. If a verdict is wrong, Calibrate returns an error that names
+// the first such history. Calibrate takes a few milliseconds. Run it before you trust a verdict.
 func Calibrate() error {
 	for _, c := range slices.Concat(calibrations, shapeCalibrations) {
 		if err := c.check(); err != nil {

@@ -1,69 +1,85 @@
-// Package linearizability checks the history of a lock service: what its clients called, and what they were answered.
-// The package knows nothing of the service that it checks, and uses none of its code. It accepts the history of any
-// lock service; [Rules] say where that promises less than the list below.
+// Package linearizability checks the history of a lock service: the calls that its clients made, and the answers that
+// they received. The package knows nothing of the service that it checks, and uses none of its code. It accepts the
+// history of any lock service. If a service guarantees less than the list below, describe the differences in [Rules].
 //
 // # What is checked
 //
 // A history passes if it is linearizable: each operation took effect at one moment between its call and its return, and
-// in the order of these moments the service behaved like a lock with tokens.
+// the operations, taken in the order of these moments, obey the following rules of a lock with fencing tokens.
 //
-//   - A lock is granted only while it is free, and under a higher token than any grant of any lock before.
-//   - A lock stays held until its token is released or its holder's session ends. A Close ends a session, and so does
-//     an expiry, but not before the whole TTL has passed since the call of the last answered renewal. The TTL is
-//     counted in true time, by the fastest clock that History.Drift and History.Slack allow. A model that let sessions
-//     expire at any time would excuse every double grant.
-//   - A lock that was acquired with a minimum time stays held for that time after the call of the Acquire, in true
-//     time, also if a session releases it, or its holder's session ends. How much longer it is kept then is not
-//     checked. A session can release it once, and the refusal of a session's Release says nothing about it. A Release
-//     without a session frees the lock at once.
-//   - An Open that is sent again renews nothing: the session may be as old as the first Open that got no answer.
-//   - A session that has ended is granted nothing. A session that was never opened does not expire, and neither does a
-//     lock that was acquired without a session.
-//   - A Release succeeds if and only if its token is the holder's. The same holds for a Check.
-//   - An answer that names the holder names the one of some moment between call and return. For a granted Acquire and
-//     for a Release, this moment may be later than the one at which the operation took effect: if an answer was lost,
-//     the repeated answer names the holder of that time.
-//   - The resource that a lock protects loses no update, applies none twice, and accepts no write under a lower token
-//     than it has seen.
+//   - A lock is granted only while it is free, and each grant has a higher token than all earlier grants of all locks.
+//   - A lock stays held until its token is released or its holder's session ends. A session ends when it is closed or
+//     expires. It may expire only after its whole TTL has passed since the client called the last renewal that
+//     succeeded. The checker measures the TTL in true time (the time of the history's timestamps), and assumes the
+//     fastest server clock that History.Drift and History.Slack allow. If sessions could expire at any time, every
+//     double grant could be explained as an expiry of the first holder's session.
+//   - A lock that was acquired with a minimum time (Operation.AtLeast) stays held for at least that long, measured in
+//     true time from the call of the Acquire. This applies even if a session releases the lock earlier, or if the
+//     holder's session ends. The checker does not limit how long the lock then stays held beyond the minimum time. A
+//     session can release such a grant successfully only once, and if a session's Release is refused, the checker does
+//     not conclude that the grant has ended. A Release without a session frees the lock at once.
+//   - If a client retries an Open that got no answer, the retry does not renew the session. So the session's TTL may
+//     have started as early as the first unanswered Open.
+//   - No lock is granted to a session that has ended. If the history has no Open for a session, that session never
+//     expires. A lock that was acquired without a session never expires either.
+//   - A Release or a Check succeeds if and only if it presents the current holder's token.
+//   - If an answer names the lock's holder (Operation.Current), that holder must have held the lock at some moment
+//     between the call and the return. For a granted Acquire and for a Release, this moment may be later than the
+//     moment at which the operation took effect: if the first answer was lost, the answer to the retry names the holder
+//     at the time of the retry.
+//   - The resource that a lock protects loses no update, applies no update twice, and accepts no write whose token is
+//     lower than a token that the resource has already seen.
 //
 // An operation without an answer may have taken effect at any time after its call, or never. So a history may contain a
-// token that was granted to no known Acquire, which is called an orphan here. An orphan must belong to an Acquire that
-// got no answer. The history does not tell to which, so only the number of such Acquires up to each moment is compared
-// with the number of orphans. Nor does the history tell how an orphan's grant ended. A rejected operation was not
-// executed and says nothing.
+// token that no Acquire received in its answer. Such a token is called an orphan here. An orphan must have been granted
+// to an Acquire that got no answer, but the history does not show to which one. So the checker only verifies that, at
+// each moment, at least as many unanswered Acquires have been called as orphans have been granted. The history does not
+// show how an orphan's grant ended either, so that grant may end at any time. An operation with the outcome Rejected
+// was not executed, and the checker ignores it.
 //
 // # Semaphores and shared locks
 //
-// One lock may be acquired exclusively, with seats and shared, and with differing limits.
+// The same lock may be acquired in three modes: exclusively, as a semaphore, or shared. An Acquire of a semaphore asks
+// for one numbered permit, called a seat, and states a limit on the number of holders. Different Acquires of one lock
+// may state different limits.
 //
-//   - A lock never has more holders than the limit of any of them. An exclusive grant has the limit 1.
-//   - A seat lies within the limit of its Acquire, and has one holder at a time and a resource of its own.
-//   - All shared grants under one token form a period, which counts as one exclusive grant from the first to the last
-//     of them. A place identifies each, and only a Release with that place ends it.
-//   - TTLs and minimum times apply to each holder. A seat or a shared grant may outlast its session.
+//   - A lock never has more holders than the lowest limit that its current holders stated. An exclusive grant has the
+//     limit 1.
+//   - Seats are numbered from 1, and a granted seat's number is at most the limit that its Acquire stated. Each seat
+//     has one holder at a time, and protects a resource of its own.
+//   - All shared grants with the same token form a period. The checker treats a period as one exclusive grant, which
+//     lasts from the start of its first shared grant to the end of its last. Each shared grant has an ID, called its
+//     place, and a Release ends that grant only if it presents this place.
+//   - TTLs and minimum times apply to each holder. The checker does not limit how long a seat or a shared grant stays
+//     held after its session has ended.
 //
-// README.md lists what is not decided for such locks.
+// This package's README.md lists what is not checked for semaphores and shared locks.
 //
 // # How it is checked
 //
-// The history is split by locks. From each answer follow points of the lock's history: a grant, the end of a grant, or
-// an observation such as "held under token 7", each with the interval in which it happened. Two checkers then look for
-// an order of these points. They share nothing but the points.
+// The history is split into one history for each lock. Each answer is then translated into points. A point is something
+// that must have happened at one moment within a known interval: a grant, the end of a grant, or an observation such as
+// "held under token 7". Two independent checkers then look for a valid order of these points. The points are all that
+// the two checkers have in common.
 //
-// [Porcupine] searches for an order by trial. It needs no knowledge of locks beyond a model of a few lines, but the
-// search can take exponential time. So it has a budget, counted in steps of the model and not in seconds, and its
-// verdict is the same on every machine. If the budget is spent, the verdict is Undecided, which is no pass. The search
-// skips locks with more than MaxSearchPoints points or more than MaxSearchOverlaps overlapping pairs of points.
+// [Porcupine] searches for an order by backtracking. It needs no knowledge of locks beyond a model of a few lines, but
+// the search can take exponential time, so the search has a budget. The budget is counted in steps of the model and not
+// in seconds, so that the verdict is the same on every machine. If the budget runs out, the verdict is Undecided, which
+// must not be treated as a pass. The search skips locks with more than MaxSearchPoints points or more than
+// MaxSearchOverlaps overlapping pairs of points.
 //
-// [Sweep] uses that tokens give the order of all grants. It is exact, takes O(n log n) for a history of any length, and
-// names the two answers that contradict each other. Its documentation has the proof. The order that it finds is
-// verified with the model, so that a mistake in the sweep cannot pass a broken history.
+// [Sweep] needs no search, because the tokens already determine the order of all grants. It is exact, takes O(n log n)
+// for a history of any length, and names the two answers that contradict each other. Its documentation has the proof.
+// The order that Sweep finds is replayed against the lock model, so that a bug in Sweep cannot make a broken history
+// pass.
 //
-// [Judge] runs both, and fails the history if they disagree. It then compares the tokens of all locks: no two locks
-// share a token, and no token is granted after a higher one.
+// [Judge] runs both checkers, and fails the history if they disagree. It then compares the tokens of all locks: no two
+// locks share a token, and no token is granted after a higher one.
 //
-// A history without tokens, or from several clocks, is first turned into views that these checkers can take (view.go).
-// A history that passes only if something happened which it does not show is Undecided (open_grants.go).
+// Both checkers need a token on each grant, and a single order of all events. If a history has no tokens, or was
+// recorded with several clocks, it is first converted into derived histories that meet both needs (view.go). If a
+// history is correct only on the assumption of an event that it does not record, such as a broken connection that ended
+// a session, the verdict is Undecided (open_grants.go).
 //
 // [Calibrate] tests the checkers themselves with one small broken history for each way in which a lock can fail. Run it
 // before you trust a verdict.
@@ -71,7 +87,8 @@
 // # What is absent
 //
 // Linearizability does not say whether waiters are served in the order of their arrival, whether they are served at
-// all, or what clients believe about their locks. Each lock is checked alone. So the package does not notice a session
-// that has ended for one lock and lives on for another, a session that ends early while it holds nothing, or an orphan
-// that belongs to another client. The package uses no clock, no file, no goroutine of its own and no randomness.
+// all, or what clients believe about their locks. Each lock is checked separately, so the package does not notice a
+// session that is treated as ended for one lock and as alive for another. Nor does it notice a session that ends too
+// early while it holds no lock, or an orphan that was granted to the wrong client. The package uses no clock, no file,
+// no goroutine of its own and no randomness.
 package linearizability

@@ -62,8 +62,9 @@ type eventLine struct {
 }
 
 // Encode writes a history as lines of JSON, in the oldest version of the format that can express it. Operations are
-// numbered in the order of their calls. Encode refuses a history that was merged from files, since one file would claim
-// an order of all events.
+// numbered in the order of their calls. Encode returns an error for a history that Load merged from several files, or
+// loaded with a clock error. The exact order of such a history's events is unknown, but the lines of a single file
+// would imply an exact order.
 func Encode(out io.Writer, h *History) error {
 	if h.merged() {
 		return errors.New("writing a history: it was merged, and only its own files say what is known of its order")

@@ -2,10 +2,11 @@ package linearizability
 
 import "time"
 
-// History is what the clients of a lock service called, and what they were answered.
+// History holds the calls that the clients of a lock service made, and the answers that they received.
 type History struct {
-	// Drift and Slack say how far the service's clocks may run ahead of true time: Drift is the rate in parts per
-	// million, Slack the sum of all jumps. No session may end earlier than they allow.
+	// Drift and Slack say how far the service's clocks may run ahead of true time. Drift is the maximum rate error in
+	// parts per million, and Slack is the maximum sum of all forward jumps. A session may expire before the end of its
+	// TTL only by as much as these two errors explain.
 	Drift int64
 	Slack time.Duration
 	// Operations may be in any order.
@@ -17,71 +18,79 @@ type History struct {
 	strict bool
 }
 
-// Rules say what a service promises, and what its history lacks. The zero value fits lockd's own histories.
+// Rules describe how a service's guarantees differ from lockd's, and which events its history may omit. The zero value
+// fits lockd's own histories.
 type Rules struct {
 	Tokens TokenScope
-	// CloseProvesLife: a Close that is Done shows that the session lived when the Close was called.
+	// CloseProvesLife says that a Close succeeds only for a live session. A Close with the outcome Done then proves
+	// that the session was still alive when the Close was called.
 	CloseProvesLife bool
-	// EndsWithConnection: a session may end at any time, whatever its TTL. A refused Renew or Close shows that it did.
+	// EndsWithConnection says that a session ends when its connection breaks, which may happen at any time regardless
+	// of the TTL. A refused Renew or Close is the evidence that the session has ended.
 	EndsWithConnection bool
-	// MissingRenewals: there may have been renewals that the history lacks.
+	// MissingRenewals says that clients may have sent renewals that the history does not record.
 	MissingRenewals bool
 }
 
-// TokenScope says over which grants the tokens of a service rise.
+// TokenScope says whether a service's tokens increase across all locks or only within each lock, or whether the service
+// has no tokens.
 type TokenScope uint8
 
 // The scopes.
 const (
-	GlobalTokens TokenScope = iota // over all locks
-	LockTokens                     // for each lock alone
-	NoTokens                       // Token and Current are zero; a Release or Check means its caller's last Acquire
+	GlobalTokens TokenScope = iota // tokens increase across all locks
+	LockTokens                     // tokens increase only within each lock
+	NoTokens                       // Token and Current are 0; a Release or Check refers to its caller's last Acquire
 )
 
-// Operation is a call by a client and its answer. Some fields have a meaning only for the kinds named beside them.
+// Operation is a call by a client and its answer. If the comment on a field lists kinds of operation, the field is used
+// only for those kinds.
 type Operation struct {
 	Kind    Kind
 	Outcome Outcome
 	Client  int32
 	Lock    string // Acquire, Release, Check, Read, Write
-	Session uint64 // Open, once answered; Renew, Close, Acquire, Release
+	Session uint64 // Renew, Close, Acquire, Release; for an Open, the session that the answer names
 	// Token is what an Acquire was granted, and what a Release, Check, Read or Write presents.
 	Token uint64
 	// Current is the token under which the lock was held when the answer was decided, or zero if the lock was free.
-	// Tells is whether the answer contained it at all.
+	// Tells reports whether the answer included this information; if Tells is false, Current is ignored.
 	Current uint64
 	Tells   bool
-	// Revision is the service's number for the state in which it decided the answer. It is zero if the service has
-	// none.
+	// Revision is the version number of the service's state at the time when the service decided the answer. It is zero
+	// if the service has no such numbers.
 	Revision uint64
 	Value    uint64        // Read: the value read; Write: the value written
-	Base     uint64        // Write: the value that it replaces
-	TTL      time.Duration // Open; Renew, if it was granted a TTL of its own
+	Base     uint64        // Write: the value that the writer had read, and now replaces
+	TTL      time.Duration // Open: the session's TTL; Renew: the TTL in the answer, if the answer has one
 	// AtLeast is the minimum time that an Acquire asks for: the lock stays taken for this duration after the grant,
-	// also if it is released by a session, or its holder's session ends. Zero: none.
+	// even if a session releases it earlier or the holder's session ends. Zero means no minimum time.
 	AtLeast time.Duration
-	// Seats is the limit of an Acquire that asks for a seat of a semaphore, and Shared marks one that asks for a shared
-	// grant. With neither, an Acquire is exclusive. Shared also marks a Read by one of several holders of a token.
+	// Seats is set if an Acquire asks for a seat (a permit) of a semaphore, and is the maximum number of holders.
+	// Shared is set if an Acquire asks for a shared grant. If neither is set, the Acquire is exclusive. Shared is also
+	// set on a Read by a client that holds the lock in shared mode.
 	Seats  int
 	Shared bool
-	// Seat is the semaphore's permit that an Acquire was granted, from 1, or the one whose resource a Read or Write
-	// goes to.
+	// Seat is the number of a semaphore's permit, counted from 1. For an Acquire it is the seat that was granted. For a
+	// Read or Write it is the seat whose resource is accessed.
 	Seat int
-	// Place is the holder's ID, which tells the grants of one token apart. A shared Acquire is granted it, and the
-	// Release of that grant presents it. For a seat it is optional, and an exclusive grant has none.
+	// Place is the holder's ID, which distinguishes grants that have the same token. The answer to a shared Acquire
+	// contains the place, and the Release of that grant must present it. The grant of a seat may have a place, and an
+	// exclusive grant has none.
 	Place uint64
 
-	// Call and Return number the events of the history, the call and the answer of each operation, in their order from
-	// 1. No two events share a number. Return is Never if no answer came.
+	// Call and Return are the sequence numbers of this operation's call and answer. All calls and answers of the
+	// history are numbered from 1, in the order in which they happened. No two events share a number. Return is Never
+	// if no answer came.
 	Call, Return uint64
-	// Called and Returned are the same events in true time. They only serve to compute the earliest time at which a
-	// session may expire.
+	// Called and Returned are the times of the call and of the answer, in true time. They are used to compute the
+	// earliest time at which a session may expire or a minimum time may end, and to order the events of merged files.
 	Called, Returned time.Duration
 
 	source *source // nil: no file's lines are known
 }
 
-// Never is the Return of an operation without an answer.
+// Never is the value of Operation.Return for an operation that got no answer.
 const Never = ^uint64(0)
 
 // Kind is the operation that a client called.
@@ -99,18 +108,20 @@ const (
 	Write                   // writes the resource under a token
 )
 
-// Outcome is the answer in one word.
+// Outcome classifies the answer to an operation.
 type Outcome uint8
 
 // The outcomes.
 const (
-	// Unknown means no answer, or one that says nothing. The operation may take effect at any time after its call, or
-	// never.
+	// Unknown means that no answer arrived, or that the answer does not show what happened. The operation may take
+	// effect at any time after its call, or never.
 	Unknown Outcome = iota
-	Done            // succeeded; Check: the lock is held under the token
-	// Refused is final: busy, timed out, stale token or unknown session; Check: the lock is not held under the token.
+	Done            // the operation succeeded; for a Check, the lock is held under the token
+	// Refused means that the operation failed and will never take effect: the lock was busy, the wait timed out, the
+	// token was stale or the session was unknown. For a Check it means that the lock is not held under the token.
 	Refused
 	Rejected // not executed: the answer says nothing about the lock
-	// Inconclusive: a Release, Close or Renew is over, and the answer does not tell whether it had an effect.
+	// Inconclusive means that a Release, Close or Renew has finished, but its answer does not show whether it had an
+	// effect.
 	Inconclusive
 )

@@ -8,12 +8,13 @@ import (
 	"time"
 )
 
-// File is a file with a history, or with the part of one that some clients wrote. docs/chaos/history.md has the
-// format.
+// File is an input of Load. It contains either a whole history, or only the operations of some of the clients.
+// docs/chaos/history.md describes the format.
 type File struct {
-	Name    string // for messages about a history of several files
+	Name    string // identifies the file in messages if a history has several files
 	Content io.Reader
-	// TornLine is set by Load: the number of the last line if its writer did not finish it, and otherwise zero.
+	// TornLine is set by Load. If the file's last line is incomplete, TornLine is the number of that line. Otherwise it
+	// is zero.
 	TornLine int
 
 	merged   bool // with other files
@@ -29,8 +30,8 @@ func (f *File) prefix() string {
 	return ""
 }
 
-// Decode reads a history in the format of docs/chaos/history.md, which Encode writes. An error names the line.
-// Blank lines and a byte-order mark are ignored.
+// Decode reads a history in the format of docs/chaos/history.md, which Encode writes. If a line is invalid, the error
+// includes its line number. Blank lines and a byte-order mark are ignored.
 func Decode(in io.Reader) (*History, error) {
 	h, err := Load(0, &File{Content: in})
 	if err != nil {
@@ -42,8 +43,9 @@ func Decode(in io.Reader) (*History, error) {
 	return h, nil
 }
 
-// Load is Decode for a history in one file or several, which it merges by their times. The clock of each file is off
-// by clockError at most. Verdicts on the history name the lines of the files.
+// Load is like Decode, but reads a history from one or more files, and merges their events by timestamp. clockError is
+// the maximum difference between any file's clock and true time. The messages in a verdict on the returned history
+// refer to operations by their line numbers in the files.
 func Load(clockError time.Duration, files ...*File) (*History, error) {
 	if len(files) == 0 {
 		return nil, errors.New("a history needs a file")

@@ -10,8 +10,9 @@ import (
 )
 
 // Porcupine checks a history by search alone, each lock by itself. The budget is the number of model steps for all
-// locks together. If it is spent, the result is Undecided, after the same number of steps on every machine. The search
-// skips locks that exceed MaxSearchPoints or MaxSearchOverlaps, and the verdict counts them.
+// locks together. If the budget runs out, the result is Undecided. That happens after the same number of steps on every
+// machine. The search skips locks that exceed MaxSearchPoints or MaxSearchOverlaps, and Verdict.Skipped is the number
+// of those locks.
 func Porcupine(h *History, budget int) Verdict {
 	return judgeViews(h, func(h *History) Verdict { return searchLocks(h, budget) })
 }

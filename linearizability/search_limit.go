@@ -2,15 +2,17 @@ package linearizability
 
 import "slices"
 
-// The search skips locks beyond these limits, because it might not end in any useful time.
+// Porcupine's search skips a lock that exceeds one of these limits, because the search might not finish in any useful
+// time. The package documentation explains what a point is.
 const (
 	// MaxSearchPoints is the largest number of points of one lock that porcupine searches. Porcupine stores one bit for
-	// each point at every step, which amounts to a few megabytes here. An operation has at most two points.
+	// each point at every step, which amounts to a few megabytes at this limit. An operation has at most two points.
 	MaxSearchPoints = 4000
-	// MaxSearchOverlaps is the largest number of overlapping pairs of points of one lock. At every step the search
-	// tries all points that are open. So this is about the number of tries if the first guess is always right, and the
-	// more points are open, the more guesses are wrong. A lock that a dozen clients use for a minute has a few thousand
-	// pairs. One with a thousand waiting clients has hundreds of thousands.
+	// MaxSearchOverlaps is the largest number of pairs of points with overlapping intervals that a lock may have and
+	// still be searched. At every step, the search tries all points whose intervals include the current moment. So the
+	// number of pairs is about the number of tries that the search needs if it never backtracks, and the more points
+	// overlap, the more often it backtracks. A lock that a dozen clients use for a minute has a few thousand pairs. A
+	// lock with a thousand waiting clients has hundreds of thousands.
 	MaxSearchOverlaps = 50_000
 )
 

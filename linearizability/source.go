@@ -88,7 +88,7 @@ func (t tears) appendLostCalls(calls []int, count int) []int {
 }
 
 // Source returns the name of the file that Load has read the operation from, and the lines of its call and its return.
-// The second line is zero if there is no return. All are zero for an operation that is from no file.
+// The second line is zero if there is no return. If the operation was not read by Load, all results are zero.
 func (o *Operation) Source() (file string, lines [2]int) {
 	if o.source == nil || o.source.file == nil {
 		return "", lines

@@ -7,38 +7,44 @@ import (
 
 // Sweep checks a history of any length by the order of its tokens alone, in O(n log n).
 //
-// The tokens of a lock order its grants. So all changes of the lock form one chain of moments,
+// The grants of a lock must happen in the order of their tokens, and each grant must end before the next one begins. So
+// the moments at which the grants begin and end form one chain:
 //
 //	grant 1 < end 1 < grant 2 < end 2 < …
 //
-// Each answer bounds these moments. With c the call of the operation and r its return:
+// Each answer puts bounds on these moments. Below, c is the moment of the operation's call and r is the moment of its
+// return. "grant t" and "end t" are the moments at which the grant with token t begins and ends.
 //
-//   - An Acquire bounds its grant, and a Release the end of its token's grant: each lies within its operation. Any
-//     other end has an earliest moment: the call of a Release or Close that may have been executed, or the earliest
-//     expiry of the session.
+//   - A successful Acquire puts its grant between c and r. A successful Release puts the end of its token's grant
+//     between c and r. If a grant has no successful Release, its end has a lower bound: the call of a Release or Close
+//     that may have been executed, or the earliest possible expiry of the session, whichever comes first.
 //   - "The lock is held under token t" is possible if and only if grant t < r and c < end t.
 //   - "The grant of token t has ended" is possible if and only if end t < r.
-//   - "The lock is not held under token t" is possible if and only if c < grant t or end t < r. If end t can't come
-//     before r, c < grant t must hold. Otherwise no bound is needed. With every moment as early as possible, end t
-//     either comes before r, or is late only because grant t is; grant t then comes after r and so after c.
+//   - "The lock is not held under token t" is possible if and only if c < grant t or end t < r. If the lower bound of
+//     end t is after r, the sweep adds the bound c < grant t. Otherwise no bound is needed, because the sweep sets
+//     every moment as early as possible. Then either end t comes before r, or end t is after r only because grant t is
+//     after r. In the second case grant t is also after c, so the condition holds in both cases.
 //   - "The lock is free" is possible if and only if there is a k with end k < r and c < grant k+1.
 //
-// Take two assignments of moments that satisfy all this, and from each pair of moments the earlier one. The result
-// satisfies it too. For bounds and for "not held" this is plain. Let an observation that the lock is free lie after end
-// k in one assignment and after end l in the other, k being no more than l. In the result it lies after end l: end l is
-// no later than in the second assignment, and grant l+1 is later than c in both.
+// A solution is an assignment of times to all moments that satisfies these conditions. Given two solutions, choose for
+// each moment the earlier of its two times. The result is a solution too. This is obvious for the simple bounds and for
+// "not held". For "the lock is free", suppose that the observation lies after end k in the first solution and after end
+// l in the second, with k ≤ l. In the result, the observation can lie after end l: end l is no later than in the second
+// solution, and grant l+1 is later than c in both solutions.
 //
-// So if there is any solution, there is a least one. It is found by setting the moments in the order of the chain, each
-// as early as the moments before it and its own lower bounds allow. If the lock was observed free with r before end
-// k+1, that observation lies after end k at the latest, so grant k+1 must come after c. This delays no end, since c
-// comes before r. If a moment then does not lie before its upper bound, it has no place in any solution: the operation
-// that delays it and the operation that bounds it contradict each other. Hence the sweep is exact.
+// So if any solution exists, there is an earliest solution. The sweep finds it by setting the moments in the order of
+// the chain, each as early as the preceding moments and its own lower bounds allow. Suppose that an operation observed
+// the lock as free, and returned before end k+1. Then the observation must lie before grant k+1, so the sweep moves
+// grant k+1 after that operation's c. This does not delay end k+1, since c comes before r, and r comes before end k+1.
+// If the earliest time for a moment is not before the moment's upper bound, no solution exists: the operation that
+// delays the moment contradicts the operation that sets the upper bound. Hence the sweep is exact.
 //
-// Some histories have no order at all, and are found before: a token is granted or released twice, or belongs to no
-// Acquire, or an answer contradicts itself.
+// Some violations do not depend on timing, and are detected before the sweep starts: a token is granted twice or
+// released twice, a token belongs to no Acquire, or an answer contradicts itself.
 //
-// A shared period is one grant of the chain (periods.go). The grants of a lock with seats overlap, and each takes time
-// in proportion to the number of holders (seat_sweep.go).
+// All shared grants with the same token count as one grant in the chain (periods.go). The grants of a semaphore
+// overlap, so a variant of the sweep checks them. Its cost for each grant is proportional to the number of holders
+// (seat_sweep.go).
 func Sweep(h *History) Verdict { return judgeViews(h, sweepLocks) }
 
 func sweepLocks(h *History) Verdict {

@@ -2,12 +2,12 @@ package linearizability
 
 import "cmp"
 
-// Result is a verdict in one word.
+// Result says whether a history passed, failed, or could not be decided.
 type Result uint8
 
-// The results. Undecided is no pass.
+// The results. Undecided must not be treated as a pass.
 const (
-	Undecided Result = iota // the history leaves something open, or the search has spent its budget
+	Undecided Result = iota // the history lacks information for a verdict, or the search ran out of budget
 	Pass
 	Fail
 )
@@ -23,8 +23,8 @@ type Verdict struct {
 	// Skipped is the number of locks that only the sweep has checked, because they exceed MaxSearchPoints or
 	// MaxSearchOverlaps.
 	Skipped int
-	// Open says what the history leaves open, if the Result is Undecided for that reason, and OpenGrants of how many
-	// grants.
+	// Open is set if Result is Undecided because the history lacks information, and describes what is missing.
+	// OpenGrants is the number of grants that could not be checked for that reason.
 	Open       string
 	OpenGrants int
 }
@@ -33,8 +33,8 @@ type Verdict struct {
 type Violation struct {
 	Oracle  Oracle
 	Message string // one sentence; for a history that Load has read, several lines
-	// Operations are the indexes of two operations that contradict each other. They are equal if one operation
-	// contradicts itself.
+	// Operations holds the indexes in History.Operations of two operations that contradict each other. The two indexes
+	// are equal if one operation contradicts itself.
 	Operations [2]int
 }
 
@@ -45,14 +45,15 @@ type Oracle string
 const (
 	Linearizability Oracle = "linearizability" // porcupine finds no order of a lock's history
 	TokenSweep      Oracle = "token-sweep"     // the sweep finds no order of a lock's history
-	TokenOrder      Oracle = "token-order"     // a token was granted twice, for two locks, or after a higher one
+	TokenOrder      Oracle = "token-order"     // two locks share a token, or a token was granted after a higher one
 	FencedResource  Oracle = "fenced-resource" // a resource accepted a stale write or lost an update
 	JudgesDisagree  Oracle = "judges-disagree" // porcupine and the sweep disagree, so one of them is wrong
 )
 
-// Judge checks a whole history. Sweep, the order of tokens over all locks and the rules for resources cover all of it.
-// Porcupine also checks each lock within MaxSearchPoints and MaxSearchOverlaps, and must come to the same result. The
-// budget is the number of model steps that it may take for all locks together.
+// Judge checks a whole history. Three checks cover every lock, however long its history is: Sweep, the order of tokens
+// across locks, and the rules for resources. In addition, porcupine searches each lock that does not exceed
+// MaxSearchPoints or MaxSearchOverlaps, and must reach the same result as Sweep. budget is the maximum number of model
+// steps that porcupine may take for all locks together.
 func Judge(h *History, budget int) Verdict {
 	return judgeViews(h, func(h *History) Verdict { return judgeAll(h, budget) })
 }

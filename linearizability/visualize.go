@@ -16,11 +16,12 @@ const (
 	maxDrawnSteps  = 2_000_000
 )
 
-// Visualize writes porcupine's own HTML page for the first lock whose answers no order explains. It shows the grants
-// around the contradiction, and the longest orders that porcupine has found for them.
+// Visualize writes porcupine's own HTML page for the first lock whose history is not linearizable. The page shows the
+// grants around the contradiction, and the longest valid sequences of their events that porcupine has found.
 //
-// It writes nothing and returns false if there is no such lock, which is also so for a history that breaks only another
-// rule, or if the contradiction takes more than 600 points of the lock model to show. Locks with seats are not drawn.
+// Visualize writes nothing and returns false if every lock's history is linearizable, even if the history fails another
+// check, such as the token order across locks. It also returns false if showing the contradiction would take more than
+// 600 points. Semaphores (locks with seats) are not drawn.
 func Visualize(h *History, page io.Writer) (written bool, err error) {
 	matched, _ := matchGrants(h)
 	view := matched.widened().withTokens()

@@ -7,8 +7,8 @@ type budget struct {
 }
 
 // SmallestBudget returns the member with the smallest Config.Budget among this member and the voters, and that budget.
-// A voter that is down counts with the budget that it last reported to this process, because the state must fit when it
-// returns. The budget is zero if none of them has a limit.
+// For a voter that is down, SmallestBudget uses the budget that the voter last reported to this process, because the
+// state must still fit on that voter when it returns. The returned budget is zero if none of these members has a limit.
 func (n *Node) SmallestBudget() (ID, int64) {
 	return n.measured.smallestBudget.member, n.measured.smallestBudget.bytes
 }

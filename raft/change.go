@@ -8,18 +8,19 @@ import (
 
 // The errors with which a membership change is refused. A refused change has had no effect.
 var (
-	// ErrNoCommitYet means that the leader has not yet committed an entry of its own term. Until then it does not know
-	// the commit index, and so does not know which membership it would change. With single-server changes, an earlier
-	// change is unsafe (Ongaro's 2015 correction to thesis §4.1). Here every change needs a majority of the old voters,
-	// and the rule keeps the proof short.
+	// ErrNoCommitYet means that the leader has not yet committed an entry of its own term. Until then the leader does
+	// not know the commit index, and so does not know which membership it would change. In a Raft with single-server
+	// changes, changing the membership before that first commit is unsafe (Ongaro's 2015 correction to thesis §4.1). In
+	// this package every change needs a majority of the old voters anyway, but the rule keeps the safety proof short.
 	ErrNoCommitYet = errors.New("raft: nothing is committed in this term yet")
 	// ErrChanging means that another change is in progress. A concurrent change would put three memberships in force.
 	ErrChanging    = errors.New("raft: another change of the membership is under way")
 	ErrKnownMember = errors.New("raft: a node of that number belongs to the cluster already")
 	ErrNotInside   = errors.New("raft: no such node belongs to the cluster")
 	ErrNoLearner   = errors.New("raft: no node of that number is a learner")
-	// ErrQuiet means that the new membership has no quorum that has recently answered the leader and stores entries.
-	// After such a change the cluster could not commit anything, perhaps permanently.
+	// ErrQuiet means that too few voters of the new membership are healthy to form a quorum. A voter is healthy if it
+	// has recently answered the leader and is storing the entries that the leader sends. If the leader made such a
+	// change, the cluster could not commit anything, perhaps permanently.
 	ErrQuiet       = errors.New("raft: too few of those that would vote have been heard lately, and keep up with the log")
 	ErrNobodyVotes = errors.New("raft: nobody would be left to vote")
 	ErrTooMany     = errors.New("raft: the cluster has as many nodes as it may have")
@@ -40,8 +41,8 @@ type Change struct {
 }
 
 // Reconfigure proposes a membership change and returns the index of its entry. The change is decided when that entry is
-// committed. If it changes the voters, the membership is joint until the leader has committed a second entry, which it
-// appends automatically.
+// committed. If the change affects the voters, the membership is joint until a second entry is committed, which the
+// leader appends automatically.
 func (n *Node) Reconfigure(now time.Duration, change Change) (Index, error) {
 	n.advance(now)
 	switch {

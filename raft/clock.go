@@ -18,8 +18,9 @@ func (n *Node) advance(now time.Duration) {
 // Clock returns the cluster time as of the node's last step.
 func (n *Node) Clock() time.Duration { return n.ClockAt(n.now) }
 
-// ClockAt returns the cluster time at a moment that is not before the node's last step. On a leader this is the time
-// that an entry gets which is proposed then; on any other member it is the time of the last entry in its log.
+// ClockAt returns the cluster time at the local time now, which must not be before the node's last step. On a leader,
+// the result is the Entry.Time that a command proposed at now would get. On any other member, the result is the
+// Entry.Time of the last entry in its log.
 func (n *Node) ClockAt(now time.Duration) time.Duration {
 	if n.role == Leader {
 		return n.lead.clock + min(now-n.now, n.config.Heartbeat)

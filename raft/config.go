@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Config configures a node. Start from DefaultConfig. Durations must be positive and the same on all members.
+// Config configures a node. Start from DefaultConfig. Durations must be the same on all members, and must be positive
+// unless a field's comment allows zero.
 type Config struct {
 	ID ID
 	// Incarnation identifies the node's data directory in the membership.
@@ -27,37 +28,41 @@ type Config struct {
 	// Drift is the maximum rate error of any member's clock, in parts per million. Only lease reads depend on it.
 	Drift int64
 	// Version is the latest version of the state machine's commands and snapshots that this member's binary can read.
-	// Members only report it to their leader (FollowerStatus.Version).
+	// This package does not act on the value: each member only reports it to the leader (see FollowerStatus.Version).
 	Version uint8
-	// Budget is the maximum size of the state machine on this member in bytes, or zero for no limit. Members only
-	// report it to each other when they measure their links (see Node.SmallestBudget).
+	// Budget is the maximum size of the state machine on this member in bytes, or zero for no limit. This package does
+	// not enforce the limit: members only report it to each other when they measure their links (see
+	// Node.SmallestBudget).
 	Budget int64
-	// Random is the source of election timeouts, and of the nonces by which a restarted node recognises replies to its
-	// previous process. It must therefore get a new seed at each start.
+	// Random is the source of randomness for election timeouts and for the nonces in requests. A restarted node uses
+	// the nonces to recognise and ignore replies that were meant for its previous process, so Random must get a new
+	// seed at each start.
 	Random rand.Source
 
 	MaxAppendBytes      int // maximum entry data in one Append (a single entry may exceed it)
 	MaxInflight         int // maximum number of unanswered Appends to one follower
-	MaxInflightBytes    int // maximum entry data in those Appends
-	MinInflightBytes    int // the minimum to which that limit shrinks when replies are late; at most MaxInflightBytes
-	MaxUncommittedBytes int // Propose refuses above this size of entries that are uncommitted, or not durable at the leader
+	MaxInflightBytes    int // maximum entry data in the unanswered Appends to one follower
+	MinInflightBytes    int // late replies shrink the limit on unanswered data from MaxInflightBytes down to this
+	MaxUncommittedBytes int // Propose fails if the leader's uncommitted or non-durable entries would exceed this
 	ChunkBytes          int // maximum snapshot data in one Chunk
 	KeepBytes           int // memory for entries that a snapshot covers but that are kept for slow followers
 
 	// ChunkPause is the minimum time between two Chunks to one follower. Together with ChunkBytes it limits the rate at
 	// which a snapshot is sent. If it is zero, Chunks are sent as fast as they are acknowledged.
 	ChunkPause time.Duration
-	// RestDelay is how long a busy leader may hold entries back from a follower that the last commit did not need, so
-	// that this follower gets fewer and larger Appends. If a member of the faster quorum stalls, a commit takes up to
-	// that much longer. Heartbeats, reads and transfers end a rest, and KeepBytes should cover its entries. If
-	// RestDelay is zero, all followers get each entry at once.
+	// RestDelay is how long a busy leader may delay entries for a follower that was not part of the quorum for the last
+	// commit. That follower "rests": it gets fewer and larger Appends. The cost is that if a member of the quorum
+	// stalls, the next commit takes up to RestDelay longer. A heartbeat, a read or a leadership transfer ends the rest
+	// early. KeepBytes should be large enough for the entries that accumulate during one rest. If RestDelay is zero,
+	// all followers get each entry at once.
 	RestDelay time.Duration
 }
 
-// DefaultConfig returns a configuration for members on one network whose fsyncs take up to about 50 ms. For slower
-// links or disks, also set MaxElectionTimeout and MeasureInterval, for example to 3 s and 1 s. They are zero by default
-// because members that run an earlier version of this package can't decode a Ping. incarnation identifies the node's
-// data directory (see Recovered.Identity in package wal), and seed must be chosen at random at each start.
+// DefaultConfig returns a configuration for members that are on one network and whose fsyncs take up to about 50 ms.
+// For slower links or disks, also set MaxElectionTimeout and MeasureInterval, for example to 3 s and 1 s. Both fields
+// are zero by default because members that run an earlier version of this package can't decode a Ping. incarnation
+// identifies the node's data directory (see Recovered.Identity in package wal), and seed must be chosen at random at
+// each start.
 func DefaultConfig(id ID, incarnation, seed uint64) Config {
 	return Config{
 		ID: id, Incarnation: incarnation, Random: rand.NewPCG(seed, uint64(id)),

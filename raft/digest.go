@@ -9,17 +9,17 @@ import (
 )
 
 // AppendState appends to dst all the state that determines the future behaviour of a drained node, and returns the
-// extended slice. Two nodes with the same encoding react identically to all further inputs. Members are encoded under
-// the IDs that rename returns, and in the order of those IDs, so that a model checker can merge states that differ only
-// by a permutation of the members.
+// extended slice. Two nodes with the same encoding react identically to all further inputs. Each member ID is replaced
+// by rename(id) in the encoding, and the members are sorted by their new IDs, so that a model checker can merge states
+// that differ only by a permutation of the members.
 //
-// Two things are left to the caller:
+// The encoding omits two things, which the caller must account for:
 //   - Time. The encoding contains no clock readings, only what was decided from them, such as whether the node still
-//     hears from a leader. Two nodes with the same encoding react identically if so little time passes that nothing
-//     else becomes due, or if more time passes than any timeout. Cluster time is left out, because no decision depends
-//     on it.
-//   - Attempt and the numbers of ReadIndex requests, which are meaningful only together with the messages that carry
-//     them.
+//     hears from a leader. So two nodes with the same encoding are guaranteed to react identically in only two cases:
+//     if so little time passes before the next input that no timer expires, or if so much time passes that all timers
+//     expire. Cluster time is left out, because no decision depends on it.
+//   - Request numbers. The number of the latest pre-vote (Node.Attempt) and the numbers of ReadIndex requests are
+//     meaningful only in relation to the numbers in the messages that are in flight.
 func (n *Node) AppendState(dst []byte, rename func(ID) ID) []byte {
 	n.mustBeDrained()
 	d := digest{dst, rename}
@@ -69,8 +69,8 @@ func (n *Node) AppendState(dst []byte, rename func(ID) ID) []byte {
 // Attempt returns the number of the latest pre-vote, which the node uses to match replies to it.
 func (n *Node) Attempt() uint64 { return n.attempt }
 
-// AppendMessage appends to dst all fields of message except times, and returns the extended slice. Members are encoded
-// under the IDs that rename returns.
+// AppendMessage appends to dst all fields of message except times, and returns the extended slice. Each member ID is
+// replaced by rename(id) in the encoding.
 func AppendMessage(dst []byte, message Message, rename func(ID) ID) []byte {
 	d := digest{dst, rename}
 	d.message(message)

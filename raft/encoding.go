@@ -26,7 +26,8 @@ func (m *Membership) lists() [membershipList]*[]Member {
 	return [...]*[]Member{&m.Members, &m.Former, &m.Learners}
 }
 
-// Plain reports whether the membership fits the plain form.
+// Plain reports whether m has no learners, no former voters and no addresses. AppendMembership uses a shorter encoding
+// for such a membership.
 func (m *Membership) Plain() bool {
 	for i := range m.Members {
 		if m.Members[i].Address != "" {
@@ -74,9 +75,9 @@ func DecodeMembership(data []byte) (Membership, error) {
 	return m, nil
 }
 
-// DecodeStoredMembership is like DecodeMembership, but for memberships in snapshots and promises on disk, where earlier
-// versions wrote the initial members in the order that the caller gave. In log entries, members are always sorted by
-// ID.
+// DecodeStoredMembership is like DecodeMembership, but also accepts unsorted members, and sorts them. Use it for the
+// memberships that package wal stores in snapshots and in its identity file: there, earlier versions wrote the initial
+// members in the order that the caller gave. In log entries, members are always sorted by ID.
 func DecodeStoredMembership(data []byte) (Membership, error) {
 	m, err := decodeMembership(data)
 	if err != nil {

@@ -2,19 +2,20 @@ package raft
 
 import "time"
 
-// Input is an event that the caller passes to Node.Step. It is one of the structs below.
+// Input is an event that the caller passes to Node.Step. It is a Receive, Persisted, Snapshotted, Timeout, Unreachable,
+// Closed or Room.
 type Input interface{ isInput() }
 
 // Receive delivers a message from another member. The envelope must carry the sender's incarnation; otherwise the node
-// does not count replies.
+// ignores replies such as votes and acknowledgements.
 type Receive struct{ Envelope Envelope }
 
 // Persisted reports that the record with this sequence number and all earlier records are durable.
 type Persisted struct{ Sequence uint64 }
 
 // Snapshotted reports that the state machine's snapshot is durable, so the log may drop the entries that it covers. The
-// snapshot must not have been started before Node.Covered reached its index. The node keeps the data and sends it to
-// members that lag far behind, so each snapshot needs a new buffer.
+// caller must not start writing a snapshot until Node.Covered has reached the snapshot's index. The node keeps the data
+// and sends it to members that lag far behind, so each snapshot needs a new buffer.
 type Snapshotted struct{ Snapshot Snapshot }
 
 // Timeout is the input that is due at Node.Deadline. An early or repeated Timeout is harmless.
@@ -24,14 +25,17 @@ type Timeout struct{}
 // broke.
 type Unreachable struct{ Member ID }
 
-// Closed reports that a member closed the connection on which it sends, as happens when its process exits. It is only a
-// hint: if that member is the leader, the follower starts a pre-vote soon instead of waiting for the election timeout,
-// and members that still hear from the leader reject it. A follower that has promised the leader a lease first waits
-// for the lease to expire. A leader relies on that member in no membership change until it has answered again.
+// Closed reports that a member closed the connection on which it sends, as happens when its process exits. Closed is
+// only a hint. If the member is this node's leader, this node starts a pre-vote soon instead of waiting for the
+// election timeout. Members that still hear from the leader reject that pre-vote. If this node has promised the leader
+// a lease, it first waits for the lease to expire.
+//
+// If this node is the leader, it treats the member as unhealthy until the member answers again. That matters when the
+// leader checks whether a membership change would leave a working quorum (see ErrQuiet).
 type Closed struct{ Member ID }
 
-// Room reports whether the disk has free space for more records. Followers pass this on to their leader, so that
-// leadership goes to a member with free space.
+// Room reports whether the disk has free space for more records. Followers pass this on to their leader, so that a
+// leadership transfer can prefer a member with free space.
 type Room struct{ Full bool }
 
 // stepByPointer takes an input that was given by pointer. It neither keeps nor prints the input, or the compiler would

@@ -65,7 +65,8 @@ func (n *Node) clearLeaderState() {
 }
 
 // Propose appends a copy of command to the log and returns its index. If the entry that is eventually committed at that
-// index has the term in which Propose was called, it is this command. Otherwise the command was lost.
+// index has the term that the node had when Propose was called, that entry holds this command. Otherwise the command
+// was lost.
 func (n *Node) Propose(now time.Duration, command []byte) (Index, error) {
 	n.advance(now)
 	switch {

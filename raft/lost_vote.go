@@ -7,8 +7,9 @@ import "slices"
 // these by TermGap, and goes on as a member with a damaged log (repair.go). docs/internals/raft.md says why this is
 // enough, and who must answer.
 
-// TermGap is how far a member that has lost its vote sets its new term above the highest term that the others reported.
-// No candidate can advance that far through elections that no other member hears of.
+// TermGap is used by a member whose disk has lost its vote. That member asks the others for their terms, and moves to
+// the highest reported term plus TermGap. The new term is then higher than any term in which the member can have voted,
+// because no candidate can run that many elections unnoticed by all other members.
 const TermGap = 1 << 20
 
 // lostVote is what a member knows of the others' terms while it abstains.
@@ -128,12 +129,15 @@ func (n *Node) takeNewTerm() {
 	n.damage.claim = LostVoteClaim(n.log.last(), n.term)
 }
 
-// LostVoteClaim returns the upper bound of the log that a member claims if it has lost its last record and can read its
-// log up to the index last. term is the new term of the member, and every entry that its log held is from an earlier
-// one. So only a log with entries that are newer than all of those can be up to date with the claim.
+// LostVoteClaim returns the position that a member treats as the end of its log when it votes, after it has lost its
+// last record. The member no longer knows where its log really ended, so this position, its claim, is an upper bound.
+// last is the last index that the member can read, and term is the new term that the member has moved to (see TermGap).
+// Every entry that the member ever held is from an earlier term. So a candidate's log is as up to date as the claim
+// only if it has an entry that is newer than all entries that the member may have lost.
 func LostVoteClaim(last Index, term Term) Position { return Position{last + 1, term} }
 
-// InDoubt reports whether this member abstains because its disk has lost its last record.
+// InDoubt reports whether this member neither votes nor acknowledges entries because its disk has lost its last record,
+// which may have held a vote (see Damage.Doubt).
 func (n *Node) InDoubt() bool { return n.lostVote != nil }
 
 // awaitedVoters are those whose answer is missing to a member that lost its vote. The list is also empty while no other

@@ -74,7 +74,8 @@ func (m Membership) All() []Member { return union(m.voters(), m.Learners) }
 // Joint reports whether the voters are being changed, so that the old and the new voters are both in force.
 func (m Membership) Joint() bool { return m.joint() }
 
-// Relocated returns a copy of m in which the member with the ID and incarnation of to has the address to.Address.
+// Relocated returns a copy of m in which one member's address is changed to to.Address. That member is the one whose ID
+// is to.ID and whose incarnation is to.Incarnation.
 func (m Membership) Relocated(to Member) Membership {
 	for _, list := range m.lists() {
 		if at := position(*list, to.ID); at >= 0 && (*list)[at].Incarnation == to.Incarnation {
@@ -169,9 +170,10 @@ func (n *Node) membershipAt(index Index) Membership {
 	return at.membership
 }
 
-// Known returns the nodes that may belong to the cluster: those in the committed membership, and those in all later
-// memberships in the log, any of which may still be overwritten. An ID may appear with two incarnations, the later one
-// last. If a node has had several addresses, Known returns the latest.
+// Known returns the nodes that may belong to the cluster: the members of the committed membership, and the members of
+// all later memberships in the log. All of these are included because a membership that is not committed may still be
+// overwritten. An ID may appear with two incarnations, the later one last. If a node has had several addresses, Known
+// returns the latest.
 func (n *Node) Known() []Member {
 	var known []Member
 	for i, p := range n.memberships {
@@ -197,7 +199,7 @@ func (n *Node) Known() []Member {
 }
 
 // Sorted returns a copy of m with each list sorted by ID, as all users of a Membership expect. It returns an error if
-// there are no voters, or if an ID is zero or appears twice.
+// an ID is zero or appears twice, or if m has learners or former voters but m.Members is empty.
 func (m Membership) Sorted() (Membership, error) {
 	for _, list := range m.lists() {
 		if !slices.IsSortedFunc(*list, byID) {

@@ -6,15 +6,18 @@ import "time"
 type Envelope struct {
 	From, To ID
 	// Incarnation is the sender's incarnation. A reply counts only for the member with that incarnation, never for a
-	// later node with the same ID. A transport with one sender per connection may send it once for all messages.
+	// later node with the same ID. If each connection has only one sender, a transport may send the incarnation once
+	// per connection instead of with every message.
 	Incarnation uint64
 	Message     Message
 }
 
-// Message is a pointer to one of the structs below. A message is immutable once it has been put in an envelope.
+// Message is a pointer to one of this package's message structs, such as Append or Vote. Messages lists them all. A
+// message is immutable once it has been put in an envelope.
 //
-// A new field needs a line in the list of wire/fields.go. If members already send the message, the field comes with a
-// new version and the message with a new kind (wire/kind.go), whose bytes are recorded in wire/envelope_test.go.
+// If you add a field to a message, also add it to the list in wire/fields.go. If released members already send that
+// message, they can't decode the new field. In that case, encode the field only from a new version on, give the message
+// a new kind number in that version (wire/kind.go), and record the new encoding in wire/envelope_test.go.
 type Message interface {
 	// term is the sender's, by which the receiver dates the message.
 	term() Term
@@ -35,7 +38,8 @@ type PreVote struct {
 	Term      Term // the sender's current term, not yet incremented
 	LastIndex Index
 	LastTerm  Term
-	// Attempt is the number of this pre-vote. It distinguishes its replies from those to an earlier pre-vote.
+	// Attempt is the number of this pre-vote. Replies echo the number, so that the sender can ignore replies to an
+	// earlier pre-vote.
 	Attempt uint64
 }
 
@@ -51,8 +55,8 @@ type Vote struct {
 	Term      Term // the candidate's term
 	LastIndex Index
 	LastTerm  Term
-	// Transfer says that the leader itself asked for this election, so that voters need not protect the leader (thesis
-	// §4.2.3).
+	// Transfer says that the leader itself asked for this election, so voters consider the request even if they have
+	// recently heard from that leader (thesis §4.2.3).
 	Transfer bool
 }
 
@@ -68,7 +72,9 @@ type Append struct {
 	PrevIndex Index
 	PrevTerm  Term
 	Commit    Index
-	// Round counts the leader's rounds of heartbeats. A reply confirms the leader up to the round that it echoes.
+	// Round is the number of the leader's latest round of heartbeats. The follower echoes the number in its reply, and
+	// so confirms that it still accepted this leader after that round began. The reply also counts for all earlier
+	// rounds.
 	Round   uint64
 	Entries []Entry
 }
@@ -83,7 +89,7 @@ type Appended struct {
 	Version uint8
 }
 
-// Mismatch reports that the sender's log has no entry of PrevTerm at PrevIndex.
+// Mismatch refuses an Append: the sender's log has no entry at PrevIndex whose term is Append.PrevTerm.
 type Mismatch struct {
 	Term      Term
 	Round     uint64
@@ -101,22 +107,24 @@ type Lost struct {
 	Term      Term
 	Round     uint64
 	PrevIndex Index // as in the Append that is refused
-	Last      Index // where the leader looks next; before PrevIndex
+	Last      Index // the PrevIndex that the leader should try next; lower than the refused PrevIndex
 }
 
-// RolledBack tells a follower that it lacks an entry which it has acknowledged: its disk is an old copy.
+// RolledBack is the leader's notice to a follower that the follower lacks an entry which it acknowledged earlier. This
+// means that the follower was started from an old copy of its disk.
 type RolledBack struct {
 	Term  Term
 	Index Index // the last entry that the follower had acknowledged
 }
 
-// Fetch asks for the entries that precede an entry which the sender can read. It is valid in any term and changes no
-// state.
+// Fetch asks another member for lost entries. The sender has a hole in its log: it names the first entry that it can
+// read after the hole, and asks for the entries before that one. The receiver answers regardless of the sender's term,
+// and does not change its own state.
 type Fetch struct {
 	Term      Term
-	Index     Index // the index of the entry that the sender has
+	Index     Index // the index of the sender's first readable entry after the hole
 	EntryTerm Term
-	From      Index // the first entry that the sender can use
+	From      Index // the lowest index that the sender asks for
 }
 
 // Fetched answers a Fetch.
@@ -124,17 +132,19 @@ type Fetched struct {
 	Term      Term
 	Index     Index // as in the Fetch
 	EntryTerm Term
-	// Entries are the entries immediately before Index, as many as the sender can read and fit into one message.
-	// PrevTerm is the term of the entry before the first of them. Entries is empty if the sender has none to give.
+	// Entries are the entries immediately before Index, as many as the sender can read, up to the size limit of one
+	// message. PrevTerm is the term of the entry before the first of them. Entries is empty if the sender has none to
+	// give.
 	PrevTerm Term
 	Entries  []Entry
 }
 
-// SnapshotRequest asks for a part of the receiver's snapshot. It is sent by a member that has lost its own snapshot, or
-// that lacks entries which the receiver does not have either. It changes nothing.
+// SnapshotRequest asks for a part of the receiver's snapshot. A member sends it after losing its own snapshot. A member
+// also sends it if the receiver could not answer a Fetch with the missing entries, because the receiver's snapshot may
+// cover them. The request does not change the receiver's state.
 type SnapshotRequest struct {
 	Term      Term
-	Index     Index // the index of the snapshot that the sender has in part, or zero if it has none
+	Index     Index // the index of the snapshot that the sender has partly received, or zero if there is none
 	IndexTerm Term
 	Offset    uint64 // the first byte that is wanted
 }
@@ -152,7 +162,8 @@ type SnapshotPart struct {
 	Data       []byte
 }
 
-// TermQuery asks for the receiver's term. It is sent by a member that has lost its own term, and changes nothing.
+// TermQuery asks for the receiver's term. It is sent by a member that no longer knows its own term because its disk has
+// lost a record. The query does not change the receiver's state.
 type TermQuery struct {
 	Term  Term   // the latest term that the sender can read from its disk
 	Nonce uint64 // chosen at random by the sender's process
@@ -201,8 +212,9 @@ type TimeoutNow struct {
 	Term Term
 }
 
-// ReadIndex asks the leader for the index that must be applied before the sender serves the reads that began before
-// this message was sent (thesis §6.4).
+// ReadIndex is a follower's request to the leader to confirm reads (thesis §6.4). It covers the reads that began before
+// the request was sent. The leader replies with an index, and the follower may serve those reads once it has applied
+// the log up to that index.
 type ReadIndex struct {
 	Term Term
 	Ask  uint64 // the follower's number for this request
@@ -215,7 +227,8 @@ type ReadIndexReply struct {
 	Term  Term
 	Ask   uint64
 	Index Index
-	// Leased says that the leader may rely on leases that it asked for earlier.
+	// Leased says that the leader may still be relying on a lease that it asked for earlier. If Leased is false, a
+	// restarted follower need not wait for the end of a lease that it may have promised before the restart.
 	Leased bool
 	Last   Index // the end of the leader's log
 }
@@ -227,14 +240,15 @@ type Lease struct {
 	Length time.Duration // zero, which older versions send, means Config.ElectionTimeout
 }
 
-// LeaseReply says that the sender has promised the lease.
+// LeaseReply answers a Lease: the sender promises not to elect another leader for the duration Length.
 type LeaseReply struct {
 	Term   Term
 	Sent   time.Duration // as in the Lease
 	Length time.Duration // the promised duration; zero, which older versions send, means Config.ElectionTimeout
 }
 
-// Ping measures the round trip to the receiver, which answers at once. It is valid in any term and changes nothing.
+// Ping measures the round trip to the receiver. The receiver answers at once, regardless of the sender's term, and does
+// not change its own state.
 type Ping struct {
 	Term Term
 	Sent time.Duration // the time of sending, by the sender's clock

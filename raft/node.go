@@ -53,9 +53,9 @@ type Node struct {
 	refused []uint64
 }
 
-// New returns a node with the state that stored has from its disk. It panics if config or stored is invalid. An initial
-// member of a cluster starts with the result of Bootstrap or wal.Bootstrap. Pass Stored{} for a node that a leader will
-// add; such a node sends nothing until it is added.
+// New returns a node that starts from stored, the state that the caller has read from the node's disk. It panics if
+// config or stored is invalid. An initial member of a cluster starts with the result of Bootstrap or wal.Bootstrap.
+// Pass Stored{} for a node that a leader will add; such a node sends nothing until it is added.
 func New(config Config, stored Stored, now time.Duration) *Node {
 	config.check()
 	membership, err := stored.Snapshot.Membership.Sorted()
@@ -95,8 +95,8 @@ func New(config Config, stored Stored, now time.Duration) *Node {
 }
 
 // Step passes an input to the node. now is the time on the node's own monotonic clock, the same clock as for New, and
-// must never decrease. The node retains what it is given, so the caller must not modify the entries of a message or the
-// data of a snapshot afterwards.
+// must never decrease. The node keeps references to the input's data without copying it, so the caller must not modify
+// the entries of a message or the data of a snapshot afterwards.
 func (n *Node) Step(now time.Duration, input Input) {
 	n.advance(now)
 	switch in := input.(type) {

@@ -13,8 +13,9 @@ type pendingRead struct {
 // Confirmation is the way in which a read verifies that the leader was still the leader when the read began.
 type Confirmation uint8
 
-// A heartbeat round costs a round trip to a majority, and does not depend on clocks. A lease costs no messages, but
-// assumes that all clocks are within Config.Drift. If the leader has no valid lease, the read waits for a round.
+// ByRound confirms a read with a round of heartbeats, which costs a round trip to a majority and does not depend on
+// clocks. ByLease relies on the leader's lease, which costs no messages but assumes that no clock runs fast or slow by
+// more than Config.Drift. If the leader has no valid lease, a ByLease read waits for a round of heartbeats too.
 const (
 	ByRound Confirmation = iota + 1
 	ByLease
@@ -128,7 +129,8 @@ func (l *leaderState) hasPendingReads() bool {
 }
 
 // Ask makes a leader start a heartbeat round with the next Drain. It returns the round's number, or zero if this node
-// is not the leader. A member's reply to that round or a later one (see FollowerStatus.Told) was sent after this call.
+// is not the leader. If FollowerStatus.Told later reaches that number, the follower has sent a reply after this call,
+// so its FollowerStatus.Version is at least as recent as this call.
 func (n *Node) Ask() uint64 {
 	if n.role != Leader {
 		return 0

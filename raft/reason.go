@@ -15,8 +15,9 @@ const (
 	reasonRemoved = "the leader was removed from the cluster"
 )
 
-// LeaderChange returns why this node last lost its leader or its own leadership. While it transfers its leadership, it
-// returns the target and the reason for that instead. The reason is a phrase for logs, and its wording may change.
+// LeaderChange returns why this node last lost its leader or its own leadership. While this node is transferring its
+// leadership, LeaderChange instead returns the target of the transfer and the reason for the transfer. The reason is a
+// phrase for logs, and its wording may change.
 func (n *Node) LeaderChange() (to ID, reason string) {
 	if n.lead != nil && n.lead.transfer != nil {
 		to = n.lead.transfer.to

@@ -5,8 +5,9 @@ import (
 	"fmt"
 )
 
-// The errors with which a request is refused. A refused request has had no effect. Test for them with errors.Is,
-// because if a mistake of the caller is the reason that there is no leader, the error also describes that mistake.
+// The errors with which a request is refused. A refused request has had no effect. Test for these errors with
+// errors.Is, because they may be wrapped: if the node has no leader because the caller has misused it, the returned
+// error also describes the misuse.
 var (
 	ErrNotLeader    = errors.New("raft: not the leader")
 	ErrNoLeader     = errors.New("raft: no leader is known")

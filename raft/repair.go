@@ -21,16 +21,19 @@ func (p Position) Before(other Position) bool {
 	return p.Index < other.Index
 }
 
-// Damage describes the partly lost section of a member's log, which follows the last entry of the readable prefix.
+// Damage describes a member's log from its first unreadable entry on. That part of the log begins with a hole of lost
+// entries, which may be followed by entries that are still readable.
 type Damage struct {
 	// End is the position at which the log ended or, if that is uncertain, an upper bound for it.
 	End Position
-	// Behind holds the readable entries after the hole, as runs in ascending order of index. Each run is contiguous and
-	// belongs to a single version of the log.
+	// Behind holds the readable entries after the hole, grouped into runs in ascending order of index. The entries of
+	// one run have consecutive indexes and were all in the log at the same time: a run never mixes entries from before
+	// and after a truncation.
 	Behind [][]Entry
-	// Doubt reports that the member must abstain because its last record, which may have held a vote, is lost. The
-	// term, the vote and End are then uncertain, and the rest of Stored holds whatever was readable. Doubt ends with
-	// the first record of a higher term (see LostVoteClaim).
+	// Doubt reports that the member's last record, which may have held a vote, is lost. The member must then abstain:
+	// it neither votes nor acknowledges entries. Its term, its vote and End are uncertain, and the rest of Stored holds
+	// whatever was readable. Doubt no longer applies once the member has written a record with a higher term (see
+	// LostVoteClaim).
 	Doubt bool
 }
 
@@ -332,13 +335,15 @@ func (n *Node) checkDamage() {
 	}
 }
 
-// Hole is the range of entries that a member with a damaged log can't read: from First to Last, where Last may be only
-// the possible end of the log. The zero value means that all entries are readable.
+// Hole is the range of entries that a member with a damaged log can't read, from First to Last. If no entry after the
+// hole is readable, Last may be only an upper bound for the end of the log. The zero value means that all entries are
+// readable.
 type Hole struct {
 	First, Last Index
 }
 
-// Hole returns the range of missing entries. Its Last is certain only if a later entry is readable.
+// Hole returns the range of entries that this node has lost and can't read. Hole.Last is exact only if an entry after
+// the hole is readable.
 func (n *Node) Hole() Hole {
 	d := n.damage
 	if d == nil {

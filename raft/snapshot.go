@@ -43,14 +43,14 @@ func (n *Node) SnapshotAt(index Index) Snapshot {
 	return Snapshot{Index: index, Term: n.log.term(index), Time: n.log.time(index), Membership: n.membershipAt(index)}
 }
 
-// Covered returns the highest index at which a snapshot may be made durable now. Later entries have been returned by
-// Drain, but their records are not durable yet. If a snapshot became durable before those records, a power loss could
-// leave it on disk together with an older term. The member would then accept a deposed leader, whose entries contradict
-// the snapshot.
+// Covered returns the highest index at which a snapshot may be made durable now. Drain may already have returned later
+// entries in Output.Commit, but the records that it returned up to then are not all durable yet. If a snapshot of those
+// entries became durable before the records, a power loss could leave the snapshot on disk together with an older term.
+// The member would then accept a deposed leader, whose entries contradict the snapshot.
 func (n *Node) Covered() Index { return n.disk.covered }
 
-// Latest returns the latest snapshot: either the state machine's own, which is durable, or one from the leader, which
-// may not be durable yet. Its Index is 0 if there is none.
+// Latest returns the latest snapshot: either a snapshot that the caller reported with Snapshotted, which is durable, or
+// a snapshot received from another member, which may not be durable yet. Its Index is 0 if there is none.
 func (n *Node) Latest() Snapshot { return n.log.snapshot }
 
 // compact drops the entries that the state machine's own snapshot covers.

@@ -18,15 +18,16 @@ type Status struct {
 	Stable     Index // the last entry that is durable on this member
 	Snapshot   Index
 	Membership Membership
-	Since      Index // the entry, or snapshot, that holds the membership
+	Since      Index // the index of the entry or snapshot that holds Membership
 	Transfer   ID    // the target of a leadership transfer in progress, or zero
 	Hole       Hole  // the entries that can't be read
-	Doubt      bool  // the last record is lost: the member abstains until all voters have told it their terms
-	// RolledBack reports that a leader has detected that this process runs on an old copy of its disk. It stays set
-	// after the log is repaired; until then, Doubt or Hole is set too.
+	Doubt      bool  // the last record is lost; the member won't vote until all other voters report their terms
+	// RolledBack reports that a leader has detected that this process runs on an old copy of its disk. RolledBack stays
+	// set even after the log is repaired. While the repair is incomplete, Doubt or Hole is set too.
 	RolledBack bool
-	// Awaits lists the voters that have not yet reported their terms while Doubt is set. It is also empty while no
-	// other voter is known, and when all known voters have answered but a membership change is undecided.
+	// Awaits lists the voters whose terms this member is still waiting for while Doubt is set. The list can be empty
+	// although Doubt is set: if the member knows no other voter, or if all known voters have answered but their answers
+	// don't show whether a membership change is committed.
 	Awaits  []ID
 	Full    bool // the disk is full
 	Stalled bool // the disk has been writing one record for half of ElectionTime
@@ -85,18 +86,19 @@ func (n *Node) linkStatus() (links []LinkStatus) {
 // FollowerStatus is a leader's view of another member.
 type FollowerStatus struct {
 	ID     ID
-	Match  Index // its log is durable and matches the leader's up to this index
-	Active bool  // it answered within the last election timeout
-	Full   bool  // its disk is full
+	Match  Index // the member's log is durable and matches the leader's up to this index
+	Active bool  // the member answered within the last election timeout
+	Full   bool  // the member's disk is full
 	// Installing says that the member is being sent a snapshot.
 	Installing bool
-	Learner    bool // it does not vote yet
-	// Slow says that the learner could not catch up in ten rounds. It stays a learner until an operator promotes it.
+	Learner    bool // the member does not vote yet
+	// Slow says that the member is a learner that failed to catch up in ten rounds of replication (thesis §4.2.1). It
+	// stays a learner until an operator promotes it.
 	Slow bool
-	// Version is the Config.Version that the member reported in its reply to the heartbeat round Told, or zero if it
-	// has not reported one to this leader.
+	// Version is the Config.Version that the member last reported, or zero if the member has not reported a version to
+	// this leader.
 	Version uint8
-	Told    uint64 // the round in which Version was reported
+	Told    uint64 // the heartbeat round (Append.Round) that the member was answering when it reported Version
 	// RolledBack is the index of an entry that the member acknowledged to this node and then lost, or zero if there is
 	// none.
 	RolledBack Index
@@ -125,7 +127,8 @@ func (n *Node) Changing() bool {
 	return n.members().joint() || n.latestMembershipEntry().index > n.commit
 }
 
-// Removed returns Status.Removed.
+// Removed returns the index of the committed entry that removed this node from the cluster, or zero if the node knows
+// of no removal (see Status.Removed).
 func (n *Node) Removed() Index { return n.removal.since }
 
 // Role returns the node's current role.

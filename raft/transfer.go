@@ -10,8 +10,9 @@ type transfer struct {
 }
 
 // Transfer starts a leadership transfer to the member whose ID is to. The leader stops accepting proposals, brings that
-// member up to date, and tells it to campaign immediately. If to is zero, the leader chooses the member whose log is
-// most up to date. If there is no new leader within ElectionTime, the old leader resumes.
+// member up to date, and tells it to campaign immediately. If to is zero, the leader chooses the target: it prefers
+// healthy voters, and among these the voter whose log is most up to date. If there is no new leader within
+// ElectionTime, the old leader resumes.
 func (n *Node) Transfer(now time.Duration, to ID) error {
 	n.advance(now)
 	switch {

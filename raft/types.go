@@ -35,7 +35,8 @@ type Entry struct {
 type Member struct {
 	ID ID
 	// Incarnation is a random number that was chosen when the member's data directory was created. A node that returns
-	// with a different incarnation has lost its promises, and counts as a different member.
+	// with a different incarnation has forgotten its vote and the entries that it acknowledged, and so counts as a
+	// different member.
 	Incarnation uint64
 	// Address is where the others reach the member. This package does not use it. It may be empty for the initial
 	// members.
@@ -96,11 +97,12 @@ type Record struct {
 	// Entries must be written at their indexes, after truncating the log on disk from the index of the first of them.
 	// If Entries is empty, nothing is truncated.
 	Entries []Entry
-	// Lease is the longest promise not to elect another leader (Lease.Length) that must survive a restart, or zero if
-	// there is none. It only increases, and is passed back as Stored.Lease.
+	// Lease is an upper bound for the length of the leases that this member has promised (Lease.Length), or zero if no
+	// promise needs to be recorded. After a restart the member waits that long before it helps to elect another leader.
+	// The value only increases, and the caller must pass it back as Stored.Lease.
 	Lease time.Duration
-	// RolledBack says that the disk is an old copy whose log has not been repaired yet. It is passed back as
-	// Stored.RolledBack.
+	// RolledBack says that the member was started from an old copy of its disk, and has not yet repaired its log. The
+	// caller must pass the value back as Stored.RolledBack.
 	RolledBack bool
 }
 
@@ -115,7 +117,7 @@ type Read struct {
 // Reads and Refused, so a caller that passes them to another goroutine must copy them, or drain into a new Output each
 // time. Entries and snapshots stay valid, and must not be modified.
 type Output struct {
-	Record  Record     // to be made durable and then reported by Persisted; Sequence is 0 if there is nothing to write
+	Record  Record     // make it durable, then report Persisted; there is nothing to write if its Sequence is 0
 	Send    []Envelope // messages that may be sent now
 	Install *Snapshot  // replaces the state machine
 	Commit  []Entry    // to be applied in order; only those of KindCommand are for the state machine
