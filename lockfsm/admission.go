@@ -4,7 +4,8 @@ package lockfsm
 // admitWaiters makes the grants. So no lock is granted to a session that the same entry is about to end, and the work
 // of an entry has one bound, however many departures it has.
 
-// Available reports whether an Acquire with a shape would be granted at once, by the present grants and waiters.
+// Available reports whether an Acquire with this name and shape would be granted at once, given the lock's present
+// grants and waiters.
 func (m *Machine) Available(name string, shape Shape) bool {
 	first := m.firstGrant(name)
 	return m.admitsNewcomer(&first, shape)

@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// QueueView tells how long the queue of a lock has stood, as of the last entry applied.
+// QueueView tells how long the first waiter of a lock has been waiting, as of the last entry applied.
 type QueueView struct {
 	Name    string
-	Waited  time.Duration // by its first waiter, which has waited longest
+	Waited  time.Duration // how long the first waiter has waited, which is the longest wait in the queue
 	Stalled time.Duration // the part of Waited that has passed since the lock's newest grant
 }
 
-// Queues lists at most limit queues that have a waiter, in the byte order of their locks' names, from the first name
-// that comes after the name after. Its cost does not depend on the lengths of the queues.
+// Queues lists at most limit queues that have a waiter, in the byte order of their locks' names, starting with the
+// first name that is greater than after. Its cost does not depend on the lengths of the queues.
 func (m *Machine) Queues(after string, limit int) (views []QueueView) {
 	for len(views) < limit {
 		at, first, found := m.queue.ceiling(queueKey{after, math.MaxUint64})

@@ -24,9 +24,12 @@ func (m *Machine) Bytes() int64 {
 		waiterBytes*int64(m.queue.len()) + requestBytes*int64(m.requests.len()) + noticeBytes*int64(m.notices.len())
 }
 
-// Growth returns by how much a command may raise Bytes. It is zero for what a server must accept when memory is short:
-// renewals, repetitions of executed requests, and releases and cancels. The exception is a Release or Cancel that gives
-// nothing back, in a session that stores many answers and acknowledges none: a loop of those would fill any memory.
+// Growth returns by how much a command may raise Bytes. It returns zero for the commands that a server must accept even
+// when memory is short: renewals, retries of executed requests, releases and cancels.
+//
+// There is one exception. If a session stores many answers, and sends a Release or Cancel that acknowledges none of
+// them and has nothing to release or cancel, Growth counts the answer that would be stored. Otherwise clients that send
+// such commands in a loop could exhaust the memory.
 func (m *Machine) Growth(command Command) int64 {
 	command, by, _ := Unwrap(command)
 	switch c := command.(type) {

@@ -5,8 +5,8 @@ import "time"
 // SessionID names a session: it is the index of the entry that opened it. Zero names none.
 type SessionID uint64
 
-// Token is a fencing token: every grant of every lock takes the next one, except that the holders of a shared lock have
-// the same. Zero is never a token.
+// Token is a fencing token: every grant of every lock takes the next value of one counter, except that the holders of a
+// shared lock all have the same token. Zero is never a token.
 type Token uint64
 
 // Sequence numbers a session's requests, from 1. Zero marks a request that is never repeated, so its answer is not
@@ -16,7 +16,7 @@ type Sequence uint64
 // Place is the ID of a waiter or a holder: the log index of its Acquire. It also orders the queue.
 type Place uint64
 
-// Command is one of the structs below, by value.
+// Command is one of this package's command structs, such as Open or Acquire. It holds the struct itself, not a pointer.
 type Command interface{ isCommand() }
 
 // Open creates a session. If a live session was opened with the same nonce, Open returns that session, so an Open whose
@@ -24,14 +24,15 @@ type Command interface{ isCommand() }
 type Open struct {
 	Nonce uint64
 	TTL   time.Duration // MinTTL to MaxTTL
-	Owner string        // for people: host and process, say
+	Owner string        // describes the client to people, for example by its host and process
 }
 
 // Renew moves the deadline of each session to one full TTL after the entry's time.
 type Renew struct {
 	Sessions []SessionID
-	// NextRevocation is empty, or has an element for each session: the Number of the last Revocation that its client
-	// has acted on, plus one. Zero says that the client does not understand revocations. It needs RevocationVersion.
+	// NextRevocation acknowledges revocations. It is empty, or has one element for each of Sessions. The element is one
+	// more than the Number of the last Revocation that the session's client has acted on. An element of zero means that
+	// the client does not understand revocations. The field needs RevocationVersion.
 	NextRevocation []uint64
 }
 
@@ -43,8 +44,8 @@ type Close struct {
 	Forced bool
 }
 
-// Expire ends the sessions whose deadline is still the one named. A renewal that came before it in the log has moved
-// the deadline, and the session lives on.
+// Expire ends each listed session whose deadline is still the one that its Expiry names. If a renewal came before the
+// Expire in the log, the session has a new deadline and stays alive.
 type Expire struct {
 	Sessions []Expiry
 }
@@ -64,7 +65,7 @@ type Request struct {
 	Acknowledged Sequence
 }
 
-// How long an Acquire waits.
+// Special values of Acquire.Wait: don't wait for a lock that is taken, or wait without a deadline.
 const (
 	NoWait  time.Duration = 0
 	Forever time.Duration = -1
@@ -74,35 +75,41 @@ const (
 type Acquire struct {
 	Request
 	Name  string
-	Value []byte        // for people: shown with the lock while it is held
+	Value []byte        // a note that is shown to people while the lock is held
 	Wait  time.Duration // NoWait, Forever, or the longest wait in cluster time
-	// AtLeast is the lock's minimum time: it stays taken for this duration after its grant, even if its holder has
-	// given it back or is gone. Zero: there is none. It needs a version in force that Supports it.
+	// AtLeast is the lock's minimum time: the lock stays taken for this duration after its grant, even if its holder
+	// has released it or the holder's session has ended. Zero means no minimum time. Any other value needs cluster
+	// version 4 (see Version.Supports).
 	AtLeast time.Duration
-	// AtMost is the lock's maximum time: the grant is revoked when it has lasted for this duration. Zero: there is
-	// none. It needs RevocationVersion.
+	// AtMost is the lock's maximum time: the grant is revoked when it has lasted for this duration. Zero means no
+	// maximum time. Any other value needs RevocationVersion.
 	AtMost time.Duration
-	// Shape is the lock mode, which says who may hold the lock at the same time. Any but Exclusive needs ShapeVersion.
+	// Shape is the lock mode, which says who may hold the lock at the same time. Any shape other than Exclusive needs
+	// ShapeVersion.
 	Shape Shape
-	// Place is zero, except in the repetition by which the holder of a seat or of a shared lock asks whether it still
-	// holds that. The machine has forgotten the place of an Acquire whose answer is acknowledged.
+	// Place is normally zero. The holder of a seat or of a shared lock can repeat its Acquire to ask whether it still
+	// holds its grant, and then sets Place to the place of that grant. This is necessary because the machine deletes
+	// the stored answer, with the place, when the client acknowledges it.
 	Place Place
-	// WaitLimit bounds a Wait of Forever, as that duration in Wait would. But it is no part of the request's identity:
-	// a repetition may have another limit or none, and only the first execution counts. Zero: there is none. It needs
+	// WaitLimit sets a timeout for an Acquire whose Wait is Forever. It has the same effect as that duration in Wait,
+	// but is ignored when the machine compares a retry with the original request. So a retry may have a different limit
+	// or none, and the limit of the first execution applies. Zero means no limit. Any other value needs
 	// WaitLimitVersion.
 	WaitLimit time.Duration
-	// Client lets the waiter be passed over while that client is away: see Presence. Zero: it keeps its place. It is no
-	// part of the request's identity, and needs PresenceVersion.
+	// Client identifies the waiter's process, so that the waiter can be passed over while that process is away: see
+	// Presence. If Client is zero, the waiter is never passed over. Like WaitLimit, Client may differ in a retry. It
+	// needs PresenceVersion.
 	Client ClientID
 }
 
-// Release ends the grant that has this token. Session may be zero. A token that no lock is held under changes
-// nothing.
+// Release ends the grant that has this token. Session may be zero. If no lock is held under the token, the Release
+// changes nothing.
 type Release struct {
 	Request
 	Name  string
 	Token Token
-	Place Place // of the grant; it may be zero unless the token is shared. It needs ShapeVersion
+	// Place identifies the grant. It is required for a shared lock, and may otherwise be zero. It needs ShapeVersion.
+	Place Place
 }
 
 // Cancel takes back an earlier Acquire of the session, whatever its state: a waiter leaves its queue, a granted lock is
@@ -119,9 +126,10 @@ type Withdraw struct {
 	Place Place
 }
 
-// Presence marks a client as away, or clears that mark. It concerns the waiters that name the client, in sessions of
-// the identity. Each of them whose turn comes during the mark leaves its queue with Canceled. The mark ends with the
-// client's last waiter. It needs PresenceVersion.
+// Presence marks a client as away, or clears that mark. It affects the waiters whose Acquire has this Client and whose
+// session belongs to this Identity. If the turn of such a waiter comes while the client is marked as away, the waiter
+// leaves its queue with the status Canceled. The mark is cleared when the client has no waiters left. Presence needs
+// PresenceVersion.
 type Presence struct {
 	Identity string
 	Client   ClientID
@@ -133,22 +141,24 @@ type Presence struct {
 type Revoke struct {
 	Name   string
 	Token  Token
-	By     string // for people: who revokes, at most MaxOwner bytes
-	Reason string // for people: at most MaxReason bytes
+	By     string // who revokes, as a text for people; at most MaxOwner bytes
+	Reason string // why, as a text for people; at most MaxReason bytes
 	Now    bool   // pass the lock on at once, although its holder may still be working
 	Place  Place  // as in Release
 }
 
-// Stamp tells the time of day at its entry. Events are dated from the last Stamp, and nothing else depends on it. It
-// needs RevocationVersion.
+// Stamp records the time of day at which its entry was proposed. The times of day in events and views are computed from
+// the last Stamp, and nothing else depends on it. Stamp needs RevocationVersion.
 type Stamp struct {
 	At UnixTime
 }
 
-// Clock carries the entry's time, and takes the next step of the work that earlier entries have left.
+// Clock is a command that only brings the machine's cluster time up to the time of its entry, and does the next step of
+// any work that earlier entries have left over: see "Work in steps" in the package's overview.
 type Clock struct{}
 
-// Upgrade raises the version in force to To, if it is lower. Later entries may be written in that version.
+// Upgrade raises the version in force to To. If the version is already that high, Upgrade does nothing. Later entries
+// may be written in version To.
 type Upgrade struct {
 	To Version
 }

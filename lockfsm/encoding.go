@@ -42,15 +42,14 @@ const upgradeSize = 3
 //
 // From version 2 on, a number that is usually close to an earlier one is encoded as their difference, a zigzag varint:
 // the acknowledged mark relative to the sequence number, a token relative to the session, and each session and deadline
-// in a list relative to the one before. Renewals of many sessions are most of what an idle cluster writes. Each session
-// in them takes one or two bytes instead of three, or instead of eight in a recovered cluster, whose sessions and
-// tokens are large numbers.
+// in a list relative to the one before. This shrinks the Renew commands with many sessions, which are most of what an
+// idle cluster writes. Each session ID in a Renew takes one or two bytes. Without differences it would take three
+// bytes, or eight in a recovered cluster, whose session IDs and tokens are large numbers.
 //
-// From version 4 on, an Acquire has its minimum time. From version 7 on it has its maximum time, a Renew its second
-// list, and a Close its flag; a flag is a byte, 0 or 1. The command in an Attributed has no version byte of its own.
-// From version 9 on, an Acquire has its shape, a zigzag varint, and it has a place, as have a Release and a Revoke.
-// From version 10 on, an Acquire has its wait limit, and from version 11 on its client. Encode panics if the version
-// does not support the command.
+// Later versions add fields. Version 4 adds Acquire.AtLeast. Version 7 adds Acquire.AtMost, Renew.NextRevocation and
+// Close.Forced; a bool is one byte, 0 or 1. Version 9 adds Acquire.Shape, as a zigzag varint, and the Place of Acquire,
+// Release and Revoke. Version 10 adds Acquire.WaitLimit, and version 11 adds Acquire.Client. The command inside an
+// Attributed has no version byte of its own. Encode panics if the version does not support the command.
 func (v Version) Encode(dst []byte, command Command) []byte {
 	assert(v.Supports(command), "a command is only written in a version that supports it")
 	dst = append(dst, byte(v))

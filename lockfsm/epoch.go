@@ -2,27 +2,29 @@ package lockfsm
 
 import "errors"
 
-// Epoch is the lower bound of a cluster's tokens: each token lies above it. Its log starts there too, so sessions and
-// places also lie above it. The epoch of a new cluster is zero, unless it is bootstrapped above a token: then all that
-// is said here of a recovered cluster holds for it. In epoch zero the log begins at a random index of generation zero.
+// Epoch is the lower bound of a cluster's tokens: each token lies above it. The cluster's log indexes also start above
+// the epoch, and so do its session IDs and places. The epoch of a new cluster is normally zero, and its log then begins
+// at a random index in generation zero. If a new cluster is bootstrapped above a given token, it gets its epoch in the
+// same way as a recovered cluster, and everything below about recovered clusters applies to it too.
 //
 //	 63   62        53   52                       0
 //	+---+-------------+----------------------------+
 //	| 0 | generation  | number                     |
 //	+---+-------------+----------------------------+
 //
-// A recovered cluster has the next generation, and no counter ever reaches into the next generation. So no token that
-// the old cluster granted, or still grants, is issued again, whether the recovery knows of it or not.
+// A recovered cluster uses the generation after that of the old cluster, and a cluster's tokens and log indexes never
+// overflow into the next generation. So the recovered cluster never reissues a token that the old cluster has granted
+// or is still granting, even if the recovery does not know of that token.
 //
-// The number starts at a random value in the lower half of its range. This separates two recoveries of one backup that
-// do not know of each other and therefore have the same generation. Their tokens overlap only if the first number of
-// one lies among those that the other uses. For clusters that make a and b grants (or entries) in their lives, that
-// happens once in 2^52 / (a + b) such pairs. The upper half of the range is left for counting: at a million grants a
-// second it lasts for 140 years.
+// In a recovered cluster, the number starts at a random value in the lower half of its range. This matters if one
+// backup is recovered twice independently, because both new clusters then have the same generation. Their tokens
+// overlap only if one cluster starts within the range of numbers that the other cluster uses. If the two clusters make
+// a and b grants (or entries) in their lifetimes, the probability of an overlap is (a + b) / 2^52. The upper half of
+// the range leaves room to count up: at a million grants a second it lasts for 140 years.
 //
 // Bit 63 is always zero, so that a resource can store tokens in a signed integer, as SQL does. The tokens of a cluster
-// that was never recovered stay below 2^53, up to which a double is exact. Later tokens must be compared as 64-bit
-// integers.
+// that was never recovered stay below 2^53, so a double represents them exactly. The tokens of a recovered cluster must
+// be compared as 64-bit integers.
 type Epoch uint64
 
 const (
@@ -34,8 +36,8 @@ const (
 // ErrNoMoreEpochs means that the token's generation is the last one: the cluster cannot be recovered again.
 var ErrNoMoreEpochs = errors.New("no epoch is left above this token")
 
-// NextEpoch returns an epoch of the generation after the token's. draw must be 64 random bits, fresh for each recovery.
-// The error is ErrNoMoreEpochs.
+// NextEpoch returns an epoch in the generation that follows the generation of highest. draw must be 64 random bits,
+// fresh for each recovery. If no generation is left, NextEpoch returns ErrNoMoreEpochs.
 func NextEpoch(highest Token, draw uint64) (Epoch, error) {
 	next := generation(highest) + 1
 	if next > lastGeneration {

@@ -8,7 +8,7 @@ import "time"
 type Event struct {
 	Kind     EventKind
 	Cause    Cause  // of EventLeft, EventRevoked, EventEnded and EventFreed; else zero
-	Kept     bool   // of EventEnded and EventPresent: the lock is in its minimum hold time, until an EventFreed
+	Kept     bool   // in EventEnded and EventPresent: the lock is kept for its minimum time; EventFreed follows
 	Index    uint32 // the event's position among those of its entry, from zero
 	Shape    Shape  // of the Acquire
 	Seat     Seat   // of a grant of a semaphore; else zero
@@ -16,20 +16,22 @@ type Event struct {
 	At       UnixTime
 	Name     string
 	Place    Place     // of the Acquire that the event is about
-	Session  SessionID // of the waiter or the holder; zero for a lock that was kept before
-	Owner    string    // of that session, or of the last holder's
+	Session  SessionID // of the waiter or the holder; zero if the lock was already kept before this event
+	Owner    string    // of that session; for a kept lock, of the last holder's session
 	Value    []byte    // of the Acquire
 	Token    Token     // of the grant; zero for a waiter
 	// GrantedAt is the time of day of the grant; zero for a waiter.
 	GrantedAt UnixTime
-	// Duration is the cluster time since the Acquire for a waiter and for EventGranted, and else since the grant.
+	// Duration is measured in cluster time. In the events of a waiter and in EventGranted, it is the time since the
+	// Acquire. In all other events, it is the time since the grant.
 	Duration time.Duration
-	// Left is how long a lock that is kept or revoked stays unavailable at most; else zero.
+	// Left is the longest time for which a kept or revoked lock will stay unavailable. It is zero for other locks.
 	Left time.Duration
-	// Revocation is set if the grant was revoked, also in the EventEnded that follows. If a Revoke passes the lock
-	// on at once, the EventEnded or EventFreed names that one.
+	// Revocation is set if the grant was revoked, both in the EventRevoked and in the EventEnded that follows. If a
+	// Revoke passes the lock on at once, the Revocation in the EventEnded or EventFreed describes that Revoke, even if
+	// the grant had already been revoked earlier.
 	Revocation *Revocation
-	// Identity is the one that the grant belongs to, if any. It is empty for a waiter.
+	// Identity is the identity that the grant belongs to, if any. It is empty for a waiter.
 	Identity string
 }
 
@@ -44,7 +46,7 @@ const (
 	EventEnded                        // the holder no longer has the lock
 	EventFreed                        // a kept lock is no longer kept
 	EventRevoked                      // the grant was revoked; an EventEnded follows when the lock may pass on
-	EventPresent                      // no change: Machine.Present describes a grant or a wait as it stands
+	EventPresent                      // not a change: Machine.Present reports an existing grant or waiter
 )
 
 // Cause says why a wait, a grant or a minimum time has ended. Later releases may add causes.
@@ -57,14 +59,15 @@ const (
 	CauseCanceled                  // a Cancel or a Withdraw
 	CauseClosed                    // the holder's session was closed
 	CauseExpired                   // the holder's session has expired
-	// CauseSessionEnded stands for both of the above, where the machine does not tell them apart: for waiters, and for
-	// locks that are given back by a later entry than the one that has ended their session (see "Work in steps").
+	// CauseSessionEnded means that the session was closed or has expired, in the cases where the machine does not
+	// record which. It is used for waiters, and for locks that are released by a later entry than the one that ended
+	// their session (see "Work in steps" in the package's overview).
 	CauseSessionEnded
 	CauseTimedOut    // a bounded wait has run out
 	CauseMinimumOver // the minimum time of a kept lock has passed
 	CauseRevoked     // a Revoke
 	CauseMaximumOver // the grant has lasted for its maximum time
-	CauseLeaseOver   // the lease that was promised before the revocation has run out
+	CauseLeaseOver   // the lease that the holder had when its grant was revoked has run out
 	CausePassedOver  // the waiter's turn has come while its client was away
 )
 

@@ -12,7 +12,7 @@ var (
 	ErrTrailing  = errors.New("has bytes left over")
 	ErrVersion   = errors.New("has an unknown version")
 	ErrKind      = errors.New("has an unknown kind of command")
-	ErrNumber    = errors.New("has a malformed number") // above 64 bits, or written longer than it needs
+	ErrNumber    = errors.New("has a malformed number") // it exceeds 64 bits, or is not in its shortest encoding
 	ErrLength    = errors.New("claims more than there is")
 	ErrInvariant = errors.New("contradicts itself")
 )

@@ -8,28 +8,30 @@ import (
 	"unicode/utf8"
 )
 
-// What a command may ask for. Validate refuses what lies outside.
+// Limits on the fields of a command. Validate refuses a command that violates one of them.
 const (
 	MaxName  = 255  // bytes of a lock's name, at least one
 	MaxOwner = 255  // bytes of a session's owner
 	MaxValue = 4096 // bytes of a lock's value
 
 	MaxReason = 255                 // bytes of the reason for a revocation
-	MaxAtMost = 30 * 24 * time.Hour // of a maximum time
+	MaxAtMost = 30 * 24 * time.Hour // the highest value of Acquire.AtMost
 
-	MaxSeats = 10_000 // of a semaphore
+	MaxSeats = 10_000 // seats of one semaphore
 
 	MinTTL  = time.Second
 	MaxTTL  = 24 * time.Hour
-	MaxWait = 24 * time.Hour // of a bounded wait; Forever has no bound
+	MaxWait = 24 * time.Hour // the longest wait with a deadline; Forever is allowed too
 )
 
-// What the machine holds at most. Beyond, a command is refused, and what is held stays.
+// Limits on the size of the state. A command that would exceed a limit is refused; nothing is evicted to make room.
 const (
 	MaxSessions = 250_000
-	MaxLocks    = 2_000_000 // held and kept grants; waiters are admitted beyond it. A free lock takes no space
-	MaxWaiters  = 20_000    // of one lock
-	MaxRequests = 1024      // remembered answers of one session that it has not acknowledged
+	// MaxLocks limits the held and kept grants. A waiter that is already queued is granted its lock even if that
+	// exceeds the limit. A free lock takes no space.
+	MaxLocks    = 2_000_000
+	MaxWaiters  = 20_000 // waiters in the queue of one lock
+	MaxRequests = 1024   // stored answers that one session has not acknowledged
 )
 
 // Limit describes the limit that a refusal with this status stands for, in words for people. It is empty if there is
@@ -66,7 +68,8 @@ func (s Status) Limit() string {
 
 // Validate refuses a command that is invalid whatever the state. A server may call it before it proposes; Apply always
 // does. It returns OK, InvalidName, InvalidValue, InvalidOwner, InvalidTTL, InvalidWait, InvalidAtLeast, InvalidAtMost,
-// InvalidSeats, InvalidReason, ZeroToken, or WrongName for a Cancel whose target can't be an earlier request.
+// InvalidSeats, InvalidReason, ZeroToken, or WrongName for a Cancel whose Target is zero or is the Cancel's own
+// sequence number.
 func Validate(command Command) Status {
 	command, _, _ = Unwrap(command)
 	switch c := command.(type) {

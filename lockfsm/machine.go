@@ -36,9 +36,9 @@ func New() *Machine {
 // then not those of the log.
 //
 // Apply returns an error if the command is damaged or of an unknown version or kind; the error then wraps a
-// *FormatError. It also returns one if the command's version is later than the version in force, which no correct
-// leader proposes. The machine is unchanged, and the replica must stop: if it skipped an entry that others apply, their
-// states would differ.
+// *FormatError. Apply also returns an error if the command's version is later than the version in force; a correct
+// leader never proposes such a command. After any error the machine is unchanged, and the replica must stop: if it
+// skipped an entry that other replicas apply, its state would differ from theirs.
 func (m *Machine) Apply(index uint64, at time.Duration, command []byte, applied *Applied) error {
 	r := newReader("command", command)
 	k, by, attributed := r.commandHeader()
@@ -246,8 +246,8 @@ func hashResult(h hash, r *Result) hash {
 	return h.word(uint64(r.Current)).word(uint64(r.Last)).word(r.Revision)
 }
 
-// Digest covers every entry applied so far and what it decided. Replicas at the same index must have the same digest.
-// It is part of a snapshot.
+// Digest returns a hash of every entry applied so far and of each entry's results. Replicas at the same index must have
+// the same digest. Snapshots include the digest.
 func (m *Machine) Digest() uint64 { return uint64(m.digest) }
 
 // assert panics unless the invariant holds.

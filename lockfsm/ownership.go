@@ -6,17 +6,17 @@ const MaxIdentity = 512
 // Caller says for whom a leader has proposed a command, and what its access rules allowed that caller then. The rules
 // themselves are not in the log, and may differ between members.
 type Caller struct {
-	Identity string // empty: the caller has none, and what it opens belongs to nobody
-	// OfSession stands for Identity, which must be empty: the caller is whoever the command's session belongs to, or
-	// each session of a Renew. That never changes, so a leader may say it of a session that it has applied. It keeps
-	// most entries short.
+	Identity string // empty if the caller has no identity; the sessions that it opens then belong to nobody
+	// OfSession means that the caller is the identity which the command's session belongs to. In a Renew, this applies
+	// to each session separately. Identity must then be empty, which keeps most entries short. A session's identity
+	// never changes, so a leader may set OfSession once it has applied the session's Open and knows that the session
+	// belongs to the caller.
 	OfSession bool
 	Quota     Quota
-	Waived    Objections // these are reported, and don't keep the command from being executed
+	Waived    Objections // objections that are reported in Applied, but don't cause the command to be denied
 }
 
-// Objections is a set of reasons for the denial of a command to its caller. The bits are stored in logs and never
-// change.
+// Objections is a set of reasons why a caller may not execute a command. The bits are stored in logs and never change.
 type Objections uint8
 
 // The objections.
@@ -46,7 +46,7 @@ func comesFromClients(command Command) bool {
 	return false
 }
 
-// RulesRequired reports whether the last RequireRules has said so.
+// RulesRequired reports whether the last RequireRules command has made access rules mandatory.
 func (m *Machine) RulesRequired() bool { return m.rulesRequired }
 
 // refuses records objections to the present command, and reports whether one of them stands.

@@ -10,7 +10,8 @@ import (
 // leader marks a client that has hung up as away, and its waiters leave their queues when their turn comes. A mark
 // touches no session and no grant, so a wrong one costs places and never mutual exclusion.
 
-// ClientID is a random number by which a process tells its waiters from those of other processes with its identity.
+// ClientID is a random number that a client process chooses. It distinguishes the waiters of that process from the
+// waiters of other processes that have the same identity.
 type ClientID uint64
 
 type clientKey struct {

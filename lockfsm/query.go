@@ -19,8 +19,9 @@ func (m *Machine) Unnumbered(dst []Withdraw) []Withdraw {
 	return dst
 }
 
-// FindAcquire returns the state of a session's Acquire at a place: the token if it holds the lock, or waits if it is
-// queued. If it returns neither, the Acquire is over.
+// FindAcquire returns the state of the Acquire that session made at place. If the Acquire holds the lock, token is its
+// token. If the Acquire is queued, waits is true. If token is zero and waits is false, the Acquire's wait or grant has
+// ended.
 func (m *Machine) FindAcquire(name string, place Place, session SessionID) (token Token, waits bool) {
 	if w, found := m.queue.get(queueKey{name, place}); found {
 		return 0, w.session == session
@@ -39,7 +40,8 @@ func (m *Machine) tokenHeldAt(at queueKey, session SessionID) Token {
 	return 0
 }
 
-// WaitsFor reports whether one of the oldest MaxRequests waiters of a session is in the queue of a lock.
+// WaitsFor reports whether session has a waiter in the queue of the named lock. It looks only at the session's oldest
+// MaxRequests waiters.
 func (m *Machine) WaitsFor(session SessionID, name string) bool {
 	left := MaxRequests
 	for at, awaited := range m.waitersBySession.from(waitKey{session: session}) {
@@ -53,8 +55,8 @@ func (m *Machine) WaitsFor(session SessionID, name string) bool {
 	return false
 }
 
-// Answer returns what a numbered Acquire would be answered if it were repeated now, without an entry. It reports false
-// if nothing is stored under that number.
+// Answer returns the answer that c would get if it were repeated now, so that a retry needs no log entry. It returns
+// false if the machine has no stored request with c's session and sequence number.
 func (m *Machine) Answer(c Acquire) (Result, bool) {
 	first, found := m.requests.get(requestKey{c.Session, c.Sequence})
 	if !found {
@@ -93,8 +95,8 @@ func (m *Machine) Lock(name string) LockView {
 	return m.grantView(&first)
 }
 
-// Grant returns the grant that a Release with these arguments names, with the status OK. If there is none, it returns
-// the status with which that Release is refused.
+// Grant returns the grant that a Release with this name, token and place would refer to, and the status OK. If there is
+// no such grant, Grant returns the status with which that Release would be refused.
 func (m *Machine) Grant(name string, token Token, place Place) (LockView, Status) {
 	g, status := m.identify(name, token, place)
 	if status != OK {
@@ -104,7 +106,7 @@ func (m *Machine) Grant(name string, token Token, place Place) (LockView, Status
 }
 
 // Holders lists at most limit grants of a semaphore or a shared lock, the oldest first, from the first one whose place
-// is higher than after. It lists none for an exclusive lock, of which Lock tells everything.
+// is higher than after. For an exclusive lock it returns nothing: use Lock, which describes the only grant.
 func (m *Machine) Holders(name string, after Place, limit int) (views []LockView) {
 	for g := range m.grantsOf(name, after) {
 		if g.shape == Exclusive || len(views) >= limit {
@@ -133,8 +135,9 @@ func (m *Machine) grantView(g *grant) LockView {
 	return view
 }
 
-// Locks lists at most limit held locks, in the byte order of their names. It lists names that begin with prefix and
-// come after the name after, or from the first one if after is empty. more reports whether others follow.
+// Locks lists at most limit held locks, in the byte order of their names. It lists only names that begin with prefix.
+// If after is not empty, the list starts with the first name that is greater than after. more reports whether further
+// locks follow.
 func (m *Machine) Locks(prefix, after string, limit int) (views []LockView, more bool) {
 	// They are counted first. A slice that grows would leave several times its size as garbage.
 	locks, count := m.locksAfter(prefix, after), 0
@@ -210,7 +213,7 @@ func (m *Machine) Sessions(after SessionID, limit int) (views []SessionView, mor
 	return m.sessionsOn(nil, after, limit)
 }
 
-// SessionsOf is Sessions for those of one identity. It may visit every session.
+// SessionsOf is like Sessions, but lists only the sessions of one identity. It may have to scan all sessions.
 func (m *Machine) SessionsOf(identity string, after SessionID, limit int) (views []SessionView, more bool) {
 	if a := m.accounts.find(identity); a.used().sessions > 0 {
 		return m.sessionsOn(a, after, limit)
@@ -253,8 +256,8 @@ func (m *Machine) NextExpiry() (time.Duration, bool) {
 	return first.deadline, found
 }
 
-// Due appends sessions whose deadline has passed at a time, the earliest first, until dst has limit elements. The
-// leader proposes them in an Expire.
+// Due appends to dst the sessions whose deadline is not later than at, the earliest first, until dst has limit
+// elements. The leader proposes an Expire for these sessions.
 func (m *Machine) Due(dst []Expiry, at time.Duration, limit int) []Expiry {
 	for due := range m.sessionsByDeadline.all() {
 		if due.deadline > at || len(dst) >= limit {
@@ -265,9 +268,10 @@ func (m *Machine) Due(dst []Expiry, at time.Duration, limit int) []Expiry {
 	return dst
 }
 
-// NextEnd is the earliest time at which a Clock has something to end: a bounded wait, the minimum time of a kept lock,
-// a maximum time, the wait for a revoked holder, or the time before Settings.GrantsFrom. It is no later than Time if
-// earlier entries have left work for a Clock.
+// NextEnd returns the cluster time at which the leader should next propose a Clock, or false if none is needed. That is
+// the earliest time at which one of these ends: a bounded wait, the minimum time of a kept lock, a maximum time, the
+// lease of a revoked holder, or the delay until Settings.GrantsFrom. If earlier entries have left work over, the result
+// is no later than Machine.Time, so a Clock is due at once.
 func (m *Machine) NextEnd() (time.Duration, bool) {
 	if m.ending.len() > 0 || m.admitting.len() > 0 {
 		return m.time, true

@@ -3,8 +3,9 @@ package lockfsm
 // Quota limits what one identity has at a time. A number that is not above zero sets no limit.
 type Quota struct{ Sessions, Locks, Waiters int }
 
-// OverQuota returns the quota that a command would exceed if it were applied for a caller now, or zero. The repetition
-// of an executed request exceeds none. A leader asks before it proposes, so that a client in a loop writes no entries.
+// OverQuota returns the quota that a command would exceed if it were applied for a caller now, or zero. A retry of an
+// executed request never exceeds a quota. The leader calls OverQuota before it proposes a command, so that a client
+// which is over its quota and retries in a loop adds no entries to the log.
 func (m *Machine) OverQuota(command Command, by Caller) Objections {
 	switch c := command.(type) {
 	case Open:
@@ -54,7 +55,8 @@ func (m *Machine) quotaOfAcquire(c Acquire, quota Quota, of *account) Objections
 // with maximum times.
 func (u usage) excessNotices() int { return max(0, u.notices-MaxNotices) }
 
-// Usage lists at most limit identities that have anything, in byte order, beginning with from or the next one after it.
+// Usage lists the usage of at most limit identities, in byte order, starting with the first identity that is not less
+// than from. It leaves out identities that have nothing in the state.
 func (m *Machine) Usage(from string, limit int) (views []UsageView) {
 	for _, a := range m.accounts.from(nameKey(from)) {
 		if len(views) >= limit {

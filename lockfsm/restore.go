@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Restore rebuilds the machine from an encoded snapshot. The error is a *FormatError: the snapshot is damaged, violates
-// an invariant of Check, or is of a later version and then wraps a *VersionError. The machine shares no memory with
-// data.
+// Restore rebuilds the machine from an encoded snapshot. It returns a *FormatError if the snapshot is damaged, violates
+// an invariant of Check, or has a later version than this binary supports. In the last case the error wraps a
+// *VersionError. The machine shares no memory with data.
 func Restore(data []byte) (*Machine, error) {
 	r := newReader("snapshot", data)
 	m := New()

@@ -5,8 +5,8 @@ import "time"
 // Status is the outcome of a command. The numbers are stored in snapshots and never change.
 type Status uint8
 
-// Statuses up to Waiting are successes. All others are refusals, which change nothing but the session's acknowledged
-// mark.
+// OK and Waiting are successes. All other statuses are refusals. A refused command changes nothing, except that its
+// answer may be stored and its Request.Acknowledged takes effect.
 const (
 	OK      Status = 1 // opened, renewed, granted, released, canceled
 	Waiting Status = 2 // queued: the answer comes with a later entry
@@ -14,11 +14,11 @@ const (
 	Busy              Status = 10 // the lock is held, and the Acquire had NoWait
 	TimedOut          Status = 11 // the caller's bounded wait ran out
 	Canceled          Status = 12 // a Cancel came before the grant, or the waiter was passed over
-	UnknownSession    Status = 13 // never opened, closed, or expired
-	StaleToken        Status = 14 // of an older grant: its holder lost or released the lock
+	UnknownSession    Status = 13 // the session was never opened, or was closed, or has expired
+	StaleToken        Status = 14 // the token's grant has ended: its holder lost or released the lock
 	FutureToken       Status = 15 // no grant had this token yet
 	ZeroToken         Status = 16
-	WrongName         Status = 17 // the token is that of another lock's holder, or the target of a Cancel is no Acquire
+	WrongName         Status = 17 // the token belongs to another lock, or a Cancel's Target is not an Acquire
 	SequenceReused    Status = 18 // the sequence number was used for another command
 	SequenceForgotten Status = 19 // the client has acknowledged the answer to this number
 	InvalidName       Status = 20
@@ -31,21 +31,23 @@ const (
 	TooManyWaiters    Status = 27
 	TooManyRequests   Status = 28 // one session has too many unacknowledged requests
 	InvalidAtLeast    Status = 29
-	// Unsupported is the refusal of a server, before the log: not every member is known to run a binary that can do
-	// what the command asks for. A member runs an older one, or has not been heard from since the cluster was
-	// bootstrapped or upgraded. The command was not executed, and its number is not used up.
+	// Unsupported means that a server has refused the command without proposing it, because the command needs a feature
+	// that not every member is known to support. Either a member runs an older binary, or a member has not been heard
+	// from since the cluster was bootstrapped or upgraded. The command was not executed, and its sequence number can be
+	// used again.
 	Unsupported Status = 30
 
 	InvalidAtMost Status = 31
 	InvalidReason Status = 32
-	// NotRenewed answers a renewal that understands revocations, if its session has more of them than one answer holds.
-	// The client acts on those that it was told, and renews again at once.
+	// NotRenewed answers a renewal from a client that understands revocations, if the session has more unacknowledged
+	// revocations than fit into one answer. The client acts on the revocations in the answer, and renews again at once.
 	NotRenewed Status = 33
-	// Denied says that one of Applied.Objections stands. The answer is not stored, and the request's number is not used
-	// up. No client is ever sent this status: older ones would not know it.
+	// Denied means that Applied.Objections contains an objection that Caller.Waived does not cover. The answer is not
+	// stored, and the request's sequence number can be used again. Servers never send this status to a client, because
+	// older clients would not recognize it.
 	Denied Status = 34
-	// SharedToken refuses a Release or a Revoke that has the token of a shared lock, and no place. Like Denied, it is
-	// not stored, and a server says it in other words.
+	// SharedToken refuses a Release or a Revoke that has the token of a shared lock, but no place. As with Denied, the
+	// answer is not stored, and servers never send this status to a client. They refuse the call as invalid instead.
 	SharedToken  Status = 35
 	InvalidSeats Status = 36
 )
@@ -53,28 +55,31 @@ const (
 // Result is the answer to a command.
 type Result struct {
 	Status  Status
-	Seat    Seat          // Acquire: that of its grant of a semaphore; else zero
-	Session SessionID     // Open: the session; else the request's own
+	Seat    Seat          // Acquire: the seat that was granted, for a semaphore; else zero
+	Session SessionID     // Open: the opened session; else the session of the request
 	TTL     time.Duration // Open: as granted
-	Token   Token         // Acquire: the grant's own; else zero
+	Token   Token         // Acquire: the token of its grant; else zero
 	// Current is the token under which the lock is held after the entry. It is zero if the lock is free or the command
-	// is about no lock. It is also zero in the answer to a repeated Acquire if no session holds the lock any more, and
-	// the lock is kept for its minimum time, or if the grant was revoked. Last is the highest token ever granted.
+	// does not concern a lock. In the answer to a repeated Acquire, Current is also zero if the Acquire's grant was
+	// revoked, or if its lock is no longer held but only kept for the minimum time. Last is the highest token ever
+	// granted.
 	//
-	// Of several grants, Current has the token of the Acquire's own while that is held. Otherwise it has the token of
-	// the oldest, or zero where that could be taken for the Acquire's own.
+	// If the lock has several grants, Current is the token of this Acquire's grant for as long as that grant is held.
+	// Otherwise Current is the token of the oldest grant. But it is zero if the client could mistake that token for its
+	// own, as when the remaining holders of a shared lock still have the same token.
 	Current  Token
 	Last     Token
 	Place    Place  // Acquire: its place in the log, if it was queued or granted; else zero
-	Revision uint64 // index of the entry that decided
-	// HeldTokens is set by a renewal: the sum of the tokens under which the session holds locks, so with one lock it is
-	// that lock's token. A shared grant counts as 2^63 plus its place instead. HeldKnown tells whether the answer
-	// contains the sum. Other answers do not, nor do those of servers of an earlier version.
+	Revision uint64 // index of the entry that decided this answer
+	// HeldTokens is set in the answer to a renewal. It is the sum of the tokens of all locks that the session holds, so
+	// with one lock it is that lock's token. A shared grant adds 2^63 plus its place to the sum, instead of its token.
+	// HeldKnown reports whether HeldTokens is set. It is false in the answers to other commands, and in answers from
+	// servers of an earlier version.
 	HeldTokens uint64
 	HeldKnown  bool
 	// Notices is set by a server in the answer to a renewal, if the session has revocations that its client has not
-	// acknowledged. The client must end those locks before it extends its lease. The answer to a repeated Acquire has
-	// only those of its own lock, which the client must not acknowledge.
+	// acknowledged. The client must give up the revoked locks before it extends its lease. In the answer to a repeated
+	// Acquire, Notices has only the revocations of that Acquire's lock, and the client must not acknowledge them.
 	Notices *Notices
 }
 
@@ -93,11 +98,15 @@ type Renewal struct {
 // Applied is what one entry did. The next Apply reuses its slices.
 type Applied struct {
 	Result   Result
-	Renewals []Renewal   // of a Renew, in its order
-	Settled  []Settled   // in the order in which they were decided
+	Renewals []Renewal   // for a Renew: one answer for each of its sessions, in the same order
+	Settled  []Settled   // answers to the waits that the entry ended, in the order in which they ended
 	Ended    []SessionID // sessions that the entry ended
 	Events   []Event     // in the order in which they have happened
-	Work     int         // how many waits, grants and answers of ended sessions the entry has ended, and waiters admitted
+	// Work measures how much the entry did. It counts the waits and grants that the entry ended, the stored answers of
+	// ended sessions that it deleted, and the waiters that it admitted to a lock.
+	Work int
 
-	Objections Objections // to the command, or to some session of a Renew; also those that its caller has waived
+	// Objections has the objections to the command, or to any session of a Renew. It includes the objections that
+	// Caller.Waived covers.
+	Objections Objections
 }

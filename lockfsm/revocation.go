@@ -4,14 +4,17 @@ import "time"
 
 // Revocation says that a grant was taken from its holder, by whom and why. It never changes.
 type Revocation struct {
-	Number uint64 // counts the revocations of the whole machine, from 1; zero in the event of a kept lock
+	// Number counts the revocations of the whole machine, from 1. It is zero in the event which reports that a Revoke
+	// has freed a kept lock.
+	Number uint64
 	Name   string
 	Token  Token
 	By     string // as in the Revoke
 	Reason string
-	// AtMost is the grant's maximum time, if its end has revoked the grant. By and Reason are empty then.
+	// AtMost is set to the grant's maximum time if the grant was revoked because that time was over. By and Reason are
+	// then empty.
 	AtMost time.Duration
-	Place  Place // of the grant; zero if that is exclusive
+	Place  Place // of the grant; zero for an exclusive lock
 }
 
 func (r *Revocation) textBytes() int64 { return int64(len(r.By) + len(r.Reason)) }
@@ -39,8 +42,9 @@ func (m *Machine) revoke(c Revoke, applied *Applied) Result {
 	return Result{Status: OK}
 }
 
-// AlsoLost returns how many other locks the oldest holder of a lock loses if its grant is revoked. That is none if the
-// last renewal of its session has said that the client understands revocations, and else all that the session holds.
+// AlsoLost returns how many other locks the oldest holder of the named lock would lose if its grant were revoked. If
+// the last renewal of the holder's session said that the client understands revocations, the result is zero. Otherwise
+// a revocation ends the whole session, and the result is the number of other locks that the session holds.
 func (m *Machine) AlsoLost(name string) int {
 	first := m.firstGrant(name)
 	s, lives := m.sessions.get(sessionKey(first.session))

@@ -2,20 +2,22 @@ package lockfsm
 
 import "time"
 
-// Settings are fixed when a cluster is created, and are part of its state. Any but the zero value needs
+// Settings are fixed when a cluster is created, and are part of its state. Settings other than the zero value need
 // SettingsVersion.
 type Settings struct {
-	// GrantsFrom is the cluster time before which leaders propose no Acquire. A recovered cluster waits so for the
-	// leases of the lost one.
+	// GrantsFrom is the cluster time before which leaders propose no Acquire. A recovered cluster uses it to wait until
+	// the leases of the lost cluster have run out.
 	GrantsFrom time.Duration
-	// Step is how many waits or grants one step ends. Zero is the default, 1,024; simulations take small steps.
+	// Step is how many waits or grants an entry ends in one step: see "Work in steps" in the package's overview. Zero
+	// means the default of 1,024. Simulations use smaller values.
 	Step int
 }
 
 // SettingsVersion is the first version that has Settings.
 const SettingsVersion = version6
 
-// Configure sets the settings of the machine whose snapshot is the first one of a new cluster.
+// Configure sets the machine's settings. Call it only while creating a cluster, on the machine from which the cluster's
+// first snapshot is taken.
 func (m *Machine) Configure(s Settings) {
 	m.settings = s
 	assert(m.validSettings() && m.totals.grants == 0, "settings are valid, and set before the first grant")

@@ -7,8 +7,8 @@ type Shape int16
 
 // The shapes that have no seats. The numbers are stored in logs and snapshots and never change.
 const (
-	Exclusive Shape = 0  // with nobody
-	Shared    Shape = -1 // with any number of other shared holders, under one token
+	Exclusive Shape = 0  // the holder shares the lock with nobody
+	Shared    Shape = -1 // any number of shared holders hold the lock together, under one token
 )
 
 // Seats returns the shape of a semaphore with at most n holders. Validate refuses it unless n is from 1 to MaxSeats.

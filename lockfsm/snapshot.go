@@ -9,11 +9,12 @@ import (
 // chunkSize is the approximate size of a chunk of an encoded snapshot.
 const chunkSize = 64 << 10
 
-// Snapshot is the immutable state of a machine at one entry. Another goroutine may encode it while the machine goes on.
+// Snapshot is the immutable state of a machine at one entry. Another goroutine may encode it while the machine applies
+// further entries.
 type Snapshot struct{ primary }
 
-// Snapshot is O(1): the machine and the snapshot share their tree nodes, and the machine copies the nodes that it
-// writes to.
+// Snapshot returns the present state as an immutable value. It takes O(1) time: the machine and the snapshot share
+// their tree nodes, and the machine copies the nodes that it writes to.
 func (m *Machine) Snapshot() *Snapshot {
 	frozen := m.primary
 	frozen.sessions = m.sessions.clone()
@@ -31,9 +32,10 @@ func (s *Snapshot) Revision() uint64 { return s.revision }
 
 // Encode returns all chunks as one slice. Equal states have equal bytes.
 //
-// It encodes twice, first to learn the size. Collecting the chunks would take twice the memory. A slice that grows by
-// append would copy hundreds of megabytes at a time, and a pause of the garbage collector waits for such a copy to end.
-// That can take longer than an election timeout.
+// Encode encodes the snapshot twice: once to learn the size, and once into a slice of that size. The alternatives are
+// worse. Collecting the chunks and then joining them would take twice the memory. Growing a slice with append would
+// copy hundreds of megabytes at a time, and a stop-the-world pause of the garbage collector has to wait for such a copy
+// to finish. That pause can last longer than an election timeout.
 func (s *Snapshot) Encode() []byte {
 	size := 0
 	for chunk := range s.Chunks() {
@@ -46,7 +48,7 @@ func (s *Snapshot) Encode() []byte {
 	return data
 }
 
-// Chunks yields the encoding in chunks of about 64 KiB. Each chunk is valid only until the next.
+// Chunks yields the encoding in chunks of about 64 KiB. Each chunk is valid only until the next chunk is yielded.
 //
 //	version   byte      the one in force
 //	header              revision, time, last token, digest, totals (five numbers);

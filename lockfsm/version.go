@@ -2,23 +2,24 @@ package lockfsm
 
 import "fmt"
 
-// Version is the version in which commands and snapshots are encoded; it also decides what they may contain. Each of
-// them begins with its version, so each can be read by itself. The state contains the version in force, the highest in
-// which a command may be written. It starts with Oldest and only rises, by an Upgrade in the log. The leader proposes
-// that when every member supports the new version.
+// Version is the version in which commands and snapshots are encoded; it also decides what they may contain. Every
+// command and every snapshot begins with its version, so it can be decoded without any other information. The state
+// contains the version in force (the cluster version), which is the highest version in which a command may be written.
+// The version in force starts at Oldest, and only an Upgrade in the log raises it. The leader proposes an Upgrade when
+// every member supports the new version.
 //
 // Versions are numbered without gaps. The numbers are stored in logs and snapshots and never change. Encode describes
 // how the versions differ.
 type Version uint8
 
-// The versions that this binary reads and writes. Old ones are kept for as long as a log or a backup may hold them.
-// Newest grows by design: a release that adds a version raises it, so don't depend on its value.
+// Oldest and Newest are the range of versions that this binary reads and writes. An old version stays supported for as
+// long as a log or a backup may contain it. A release that adds a version raises Newest, so don't depend on its value.
 const (
 	Oldest = version1
 	Newest = version11
 )
 
-// HoldVersion is the first version in which all members know the call Hold of package server.
+// HoldVersion is the first version in which every member supports the Hold call of package server.
 const HoldVersion = version5
 
 // RevocationVersion is the first version that has revocations, maximum times and times of day.
@@ -53,8 +54,8 @@ const (
 	version11 Version = 11 // see PresenceVersion
 )
 
-// Supports tells whether a command can be written in this version. What a later version has added can't: an older
-// binary would carry the command out without it.
+// Supports tells whether a command can be written in this version. It returns false if the command uses a feature of a
+// later version, because an older binary would execute the command without that feature.
 func (v Version) Supports(command Command) bool {
 	switch c := command.(type) {
 	case Acquire:
@@ -92,7 +93,7 @@ func (e *VersionError) Error() string {
 	return fmt.Sprintf("version %d is needed, and the binary supports no more than version %d: install a lockd that supports version %d", e.Needed, e.Supported, e.Needed)
 }
 
-// Is lets errors.Is(err, ErrVersion) hold.
+// Is makes errors.Is(err, ErrVersion) return true for a VersionError.
 func (e *VersionError) Is(target error) bool { return target == ErrVersion }
 
 // CommandNeeds is the version that a member must support to have the command in its log: the version of its encoding

@@ -2,28 +2,30 @@ package lockfsm
 
 import "time"
 
-// LockView is the state of a lock, and one of its grants: the oldest, unless another was asked for. The view of a free
-// lock contains only the name.
+// LockView is the state of a lock, together with one of its grants. Machine.Lock and Machine.Locks show the oldest
+// grant, while Machine.Grant and Machine.Holders can show the others. The view of a free lock contains only the name.
 type LockView struct {
 	Name    string
 	Token   Token // zero: free
 	Session SessionID
-	Owner   string // the holder's session's, or the last holder's
+	Owner   string // the owner of the holder's session; for a kept lock, of the last holder's session
 	Value   []byte
 	Since   time.Duration // cluster time of the grant
 	// Left is the time until the deadline of the holder's session, as of the last entry applied. It is never negative.
 	Left time.Duration
-	// Kept says that the lock is in its minimum hold time, and stays taken although its holder has given it back, or
-	// its session has ended. Session is zero then, and Left is the rest of that time. A lock of a large session that
-	// has ended is also shown so, until a step gives it back.
+	// Kept means that the lock stays taken for its minimum time, although its holder has released it or the holder's
+	// session has ended. Session is then zero, and Left is the rest of the minimum time. When a session with many locks
+	// ends, its locks are released over several entries, and Kept is also set for a lock that still awaits this
+	// release.
 	Kept    bool
 	Waiters int
 	// GrantedAt is the time of day of the grant.
 	GrantedAt UnixTime
-	// AtMost is the maximum time of a grant that has one, until the grant is revoked or its holder is gone.
+	// AtMost is the grant's maximum time. It is zero if the grant has none, has been revoked, or has no holder any
+	// more.
 	AtMost time.Duration
-	// Revocation is set if the grant was revoked and its holder may still be working. Left is then the time for which
-	// the lock stays unavailable at most. The caller must not change it.
+	// Revocation is set if the grant was revoked and its holder may still be working. Left is then the longest time for
+	// which the lock will stay unavailable. The caller must not change the Revocation.
 	Revocation *Revocation
 
 	// These are zero for an exclusive lock.
@@ -32,7 +34,7 @@ type LockView struct {
 	Place   Place
 	Holders int // how many grants the lock has, including kept and revoked ones
 
-	Identity string // that the grant belongs to; empty: its session was opened without access rules
+	Identity string // the identity that the grant belongs to; empty if its session was opened without access rules
 }
 
 // WaiterView is one waiter in a lock's queue.
@@ -55,10 +57,10 @@ type SessionView struct {
 	Tokens  uint64        // as Result.HeldTokens
 	Waiting int           // its queued Acquires
 
-	Identity string // that the session belongs to; empty: it was opened without access rules
+	Identity string // the identity that the session belongs to; empty if it was opened without access rules
 }
 
-// UsageView is what one identity has, as its quota counts it.
+// UsageView has the numbers of sessions, locks and waiters that count against the Quota of one identity.
 type UsageView struct {
 	Identity                 string
 	Sessions, Locks, Waiters int
@@ -69,7 +71,7 @@ type Counts struct {
 	Sessions, Locks, Waiters, Requests int // each grant of a lock counts as a lock
 
 	Grants   uint64 // grants made
-	Releases uint64 // grants given back by Release, Cancel or Withdraw; the others ended with their sessions
+	Releases uint64 // grants ended by Release, Cancel or Withdraw; grants that end in other ways are not counted
 	Expiries uint64 // sessions ended by Expire
 	TimedOut uint64 // bounded waits that ran out
 	Cancels  uint64 // Acquires taken back before their grant by Cancel or Withdraw

@@ -16,14 +16,15 @@ type Config struct {
 	Seed     uint64
 	Profile  string        // one of Profiles
 	Members  int           // servers, from 1 to 9
-	Clients  int           // at least 1
-	Duration time.Duration // of the phase with faults; after it a majority heals, and must make progress
+	Clients  int           // from 1 to 1000
+	Duration time.Duration // how long faults are injected; then a majority heals, and must make progress
 
-	// Judge, when not empty, is the only oracle that may fail the run, beside the product's own assertions. It shows
-	// what that oracle finds by itself.
+	// Judge, when not empty, is the only oracle that may fail the run, beside the product's own assertions. Use it to
+	// see which bugs that oracle finds without the help of the other oracles.
 	Judge Oracle
 
-	// Schedule, when not nil, has all faults of the run. The seed draws everything else.
+	// Schedule, when not nil, lists the faults to inject, and the run has no other faults. Everything else is still
+	// derived from the seed.
 	Schedule *schedule.Schedule
 	Record   bool // fill in Report.Strikes
 	History  bool // fill in Report.History
@@ -31,17 +32,18 @@ type Config struct {
 	Until uint64
 	// Tell, when not nil, receives the trace of the run, a sentence at a time, each with its true time.
 	Tell func(at time.Duration, sentence string)
-	// Trace, when not nil, makes the run record its events, and decides which of them Tell receives. It is for chaos:
-	// no other module can name its type.
+	// Trace, when not nil, makes the run record its events, and decides which of them Tell receives. It is meant for
+	// the chaos command: its type is in an internal package, which other modules can't import.
 	Trace *trace.Options
-	// Cancel, when not nil, is called before each event with its true time. If it returns true, the run ends as
-	// Unknown, by Cancelled. With History, the history so far is checked first.
+	// Cancel, when not nil, is called before each event, with the event's true time. If it returns true, the run ends
+	// with the verdict Unknown, and Report.Oracle is Cancelled. If History is set, the history so far is checked before
+	// the run ends.
 	Cancel func(at time.Duration) bool
 
 	withoutProduction bool // the run comes before one whose schedule lacks Production
 }
 
-// Cancelled stands in Report.Oracle of a run that Config.Cancel has ended.
+// Cancelled is the value of Report.Oracle if Config.Cancel has ended the run.
 const Cancelled Oracle = "cancelled"
 
 func (c Config) check() error {
@@ -63,14 +65,14 @@ func (c Config) check() error {
 // Verdict is how a run ended.
 type Verdict uint8
 
-// Only Pass is a pass. A run that exercised nothing proves nothing, and an oracle that ran out of steps has not
-// checked.
+// The verdicts. Only Pass counts as a success. A Vacuous run proves nothing, because it did not exercise the service.
+// In an Unknown run, the checks were not completed.
 const (
 	Pass    Verdict = iota + 1
 	Unsafe          // a safety check failed
 	Stuck           // the healed cluster made no progress
-	Vacuous         // no lock was granted, or the expected damage did not come about
-	Unknown         // an oracle ran out of steps, or the run was cancelled
+	Vacuous         // no lock was granted, or most disks were destroyed and no server noticed any damage
+	Unknown         // an oracle used up its budget of search steps, or the run was cancelled
 	Broken          // the simulator itself failed
 )
 
@@ -88,35 +90,36 @@ type Report struct {
 	Hash       uint64 // of all events, in order
 	Events     uint64
 	Operations uint64        // calls of clients
-	Grants     uint64        // locks granted, as the clients learned
+	Grants     uint64        // grants that the clients learned of
 	Releases   uint64        // locks released
 	Contended  uint64        // grants of locks that several clients compete for
 	ByShape    GrantsByShape // by lock mode; zero unless the profile is Shapes
-	Asked      []int         // for each client, the locks that it asked for while there were faults
+	Asked      []int         // for each client, how many locks it asked for before the faults ended
 	Simulated  time.Duration
 	Faults     [schedule.Faults]Count // by kind; the array grows when a release adds a kind
 	Probes     []Probe
-	Evidence   evidence.Run // for chaos: no other module can name its type
+	Evidence   evidence.Run // for the chaos command: how much each oracle checked, and where the run failed
 
 	Strikes []schedule.Strike       // the injected faults, if Config.Record
 	History linearizability.History // if Config.History
-	State   string                  // if Config.Until
+	State   string                  // a description of the final state, if Config.Until is set
 	Trace   *trace.Log              // if Config.Trace
 }
 
-// GrantsByShape counts the grants that clients learned of, by lock mode. The locks of a set count as exclusive ones,
-// too.
+// GrantsByShape counts the grants that clients learned of, by lock mode. Each lock of a set is also counted in
+// Exclusive.
 type GrantsByShape struct {
 	Exclusive uint64 `json:"exclusive"`
 	Seats     uint64 `json:"seats"` // permits of semaphores
 	Shared    uint64 `json:"shared"`
-	Sets      uint64 `json:"sets"` // that were held as a whole
+	Sets      uint64 `json:"sets"` // sets of locks in which the client got every lock
 }
 
-// Count is how often a fault was injected, and how often it made a difference.
+// Count is how often a fault was injected, and how often it had an effect on the run.
 type Count struct{ Injected, Observed uint64 }
 
-// Probe counts a situation that must come up in some run; otherwise the runs say nothing about it.
+// Probe counts how often a run reached a situation that the simulation is meant to cover. If no run reaches the
+// situation, the simulation has not tested it.
 type Probe struct {
 	Name string
 	Hits uint64

@@ -1,30 +1,33 @@
 // Package sim runs the lock service in a deterministic simulation, and checks every run.
 //
-// A run is a function of its seed. A few servers form a cluster; they crash, pause and lose their network. A few
-// clients acquire locks, write to a shared resource while they hold them, and are paused or killed while they do.
-// Everything that the product decides is the product's own code:
+// The seed determines everything that happens in a run. A few servers form a cluster; they crash, pause and lose their
+// network. A few clients acquire locks, write to a shared resource while they hold them, and are paused or killed while
+// they do. Servers and clients make all their decisions with lockd's production code:
 //
 //	server.Server      the Raft node, the lock machine and the calls in flight
 //	wal over sim/disk  the log, and its recovery after a crash
 //	client/session     each client
 //	wire               the encoding of every message
 //
-// The simulation supplies the rest: true time, message delays and losses, crashes, and what the clients want.
+// The simulation supplies the rest: message delays and losses, crashes, the clients' workload, and true time. True time
+// is the simulation's own global clock, as opposed to the inexact clocks that servers and clients read.
 //
 // # How a run goes
 //
-// One agenda holds all future events by true time. Events of the same instant are handled in an
-// order drawn from the seed. Each server and client reads a monotonic clock of its own that starts at any
-// value, runs fast or slow, and may jump, alternate between rates, or stop. A server handles a drawn number of inputs
-// before it is drained. Its disk works in parallel: a record is durable when an event says so, and a
-// crash may fall between any two disk operations.
+// One priority queue, the agenda, holds all future events in the order of their true time. Events at the same instant
+// are handled in a random order. Like every random choice, that order is derived from the seed. Each server and client
+// reads a monotonic clock of its own that starts at any value, runs fast or slow, and may jump, alternate between
+// rates, or stop. A server handles a random number of inputs before the simulation collects its output with
+// Server.Drain. The server's disk works asynchronously: a log record becomes durable in a later event, and a crash may
+// happen between any two disk operations.
 //
-// Faults come for Config.Duration. Then a drawn majority heals while the other servers stay broken
-// (nemesis_heal.go). From then on every client must be served, and each of its workers must be granted one more lock.
+// Faults are injected for the time Config.Duration. Then the faults end for a randomly chosen majority of the servers,
+// while the other servers stay broken (nemesis_heal.go). After this healing every client must be served: each of its
+// workers must be granted one more lock.
 //
 // # Where to look
 //
-// The simulation has layers, and the lower ones know no lock types:
+// The simulation has layers, and these lower layers know nothing about locks:
 //
 //	internal/environment  true time and events, clocks, the network, disks, accidents and partitions
 //	internal/consensus    the oracles for consensus and durability
@@ -34,7 +37,8 @@
 //	internal/cluster      Raft members: their processes, their logs, and the faults of both
 //	internal/rafttrace    records what a member does, when a run is replayed for people
 //
-// This package is the lock service on top of them, and internal/oracle has its oracles:
+// This package simulates the lock service on top of those layers. The oracles (checkers) for the lock service are in
+// internal/oracle. The files of this package are grouped by the beginning of their names:
 //
 //	world…     the run itself: events in order, the verdict, the trace
 //	member…    the lock service on a member: versions, messages and calls
@@ -48,60 +52,81 @@
 //
 // # Faults
 //
-// Package schedule lists the faults. Attacks come at instants of their own. Accidents befall things that happen
-// anyway, such as a message or an election. Each fault draws from a stream named by its kind, its place and its
-// number, so removing one fault changes no other draw. A run enables only some kinds of faults (swarm testing): that
-// finds more than any single good configuration. The faults of a run can be recorded as a schedule, and a run that
-// follows the schedule has the same hash.
+// Package schedule lists the faults. There are two sorts. An attack, such as a pause or a partition, is planned for an
+// instant of its own. An accident affects something that happens anyway, such as a message or an election. Each fault
+// has its own stream of random numbers, which is derived from the fault's kind, its location and its number. So
+// removing one fault does not change the random numbers of any other fault.
+//
+// A run enables only some kinds of faults (swarm testing), because varying the kinds finds more bugs than any single
+// configuration. The faults of a run can be recorded as a schedule. A run that follows the schedule repeats the
+// recorded run exactly, and has the same Report.Hash.
 //
 // The faults stay within what the protocol promises to survive. Durable data is destroyed on a minority of the servers
-// at most. The error of a clock is measured, and relaxes two checks by exactly that much (internal/oracle). The
-// profiles whose names begin with "beyond" exceed the promises. There the service must refuse to serve rather than
-// answer wrongly. Only reads by lease, which rest on clocks alone, may be stale there, and the oracles must notice.
+// at most. If a clock is faulty, the simulation measures its error, and relaxes two checks by exactly that amount: how
+// early a session may expire, and how long a client may believe that it holds a lock (internal/oracle).
+//
+// The profiles whose names begin with "beyond" inject faults that the protocol does not promise to survive. In these
+// profiles the service must refuse to serve rather than answer wrongly. The only exception is a read that a leader
+// answers under its leader lease. Such reads rely on clocks alone, so they may be stale in "beyond-leases", and the
+// oracles must detect that.
 //
 // # Profiles
 //
-// Some profiles change more than rates and chances. In "recovered" another cluster ran first and lost all its servers
-// but one; this run continues from what that server's disk tells (world_recovered.go). In "reinstalled" another cluster
-// ran first and was wiped, while its clients keep their sessions (world_reinstalled.go). In "versions" the members run
-// binaries of different versions, which are replaced during the run, also by older ones (fault_upgrade.go). In "far"
-// the members are in different regions and their disks are slow without being broken (knobs_distance.go): nothing is
-// wrong there, so a leader that does as well as any other member must keep its post (internal/consensus).
-// In "limits" a client fills the state (client_hoarder.go), and in "rollbacks" a disk is replaced by an old copy
-// (fault_rollback.go). "Delayed" is "recovered" with grants held back for the old leases. In "bulk" one session gives
-// back more locks than its request window has numbers (client_bulk.go). In "retuned" members restart with other
-// election timeouts (knobs_timeouts.go). In "orchestrated" the members begin with empty disks, and bootstrap or join
-// the cluster by the product's own handshakes (member_formation.go), while their disks are emptied (orchestrator.go).
-// In "quiet" and "long" one fault comes at a time, and in "crowded" the members' limits are tiny (knobs_varied.go).
-// In "repair" members restart with damaged files while they hear no leader (knobs_repair.go).
-// "Revocations", and a share of the runs of "default" and "versions", have revocations, maximum times, watchers and
-// wrong wall clocks, and clients that don't understand revocations beside those that do (knobs_revocation.go).
-// In "access" the members get access rules, each client has an identity (member_access.go), and an intruder uses the
-// numbers of the others (client_intruder.go). In "shapes" clients also take seats, shared locks and sets, on the same
-// names (knobs_shapes.go, client_set.go).
+// A profile is a kind of run. These profiles change more than the rates and probabilities of faults:
+//
+//   - In "recovered", another cluster runs first and loses all its servers but one. The simulated cluster is recovered
+//     from that server's disk (world_recovered.go).
+//   - "delayed" is like "recovered", but the new cluster grants no lock until the old cluster's leases have run out.
+//   - In "reinstalled", another cluster runs first and is wiped, while its clients go on using their old sessions
+//     (world_reinstalled.go).
+//   - In "versions", the members run binaries of different versions, which are upgraded and downgraded during the run
+//     (fault_upgrade.go).
+//   - In "far", the members are in different regions, and their disks are slow but not broken (knobs_distance.go).
+//     These delays are not faults, so a leader that performs as well as any other member must stay the leader
+//     (internal/consensus).
+//   - In "limits", one client takes locks until the state reaches its limits (client_hoarder.go).
+//   - In "rollbacks", a member's disk is replaced by an old copy (fault_rollback.go).
+//   - In "bulk", one session releases so many locks that the requests exceed its limit of unacknowledged requests
+//     (client_bulk.go).
+//   - In "retuned", members restart with different election timeouts (knobs_timeouts.go).
+//   - In "orchestrated", the members start with empty disks, and use the production handshakes to bootstrap or join the
+//     cluster (member_formation.go). During the run, a simulated orchestrator wipes some of their disks
+//     (orchestrator.go).
+//   - In "quiet" and "long", only one fault happens at a time. In "crowded", the members' limits are tiny
+//     (knobs_varied.go).
+//   - In "repair", members restart with damaged files while they can't reach a leader (knobs_repair.go).
+//   - In "revocations", the run has revocations, maximum times, watchers and wrong wall clocks. Some of its clients
+//     understand revocations, and others don't. Some runs of "default" and "versions" have all this too
+//     (knobs_revocation.go).
+//   - In "access", the members get access rules, and each client has an identity (member_access.go). An intruder tries
+//     to use the sessions, tickets and tokens of the other clients (client_intruder.go).
+//   - In "shapes", clients use the same lock names for exclusive locks, semaphores, shared locks and sets of locks
+//     (knobs_shapes.go, client_set.go).
 //
 // # Oracles
 //
-// Each oracle states one promise that must hold in every run. They are checked from several sides:
+// An oracle checks one promise that must hold in every run. The oracles work in several ways:
 //
 //   - The packages internal/consensus and internal/conduct observe the members from outside, and track what each disk
 //     must hold.
 //   - A reference model (internal/harness/lockmodel) executes each committed entry, and internal/oracle compares the
-//     lock machine, each answer and each event with it.
-//   - Clients are checked by what they believe at instants of true time, the resource by the order of its tokens, and
-//     sessions by the true time that they were given.
+//     lock machine, each answer and each event with that model.
+//   - Other oracles check which locks each client believes it holds at each instant of true time, in which order the
+//     resource accepts tokens, and how long each session lasts in true time.
 //   - After the run, package linearizability checks the history of the clients' calls (client_history.go). It knows
 //     nothing about servers.
 //   - A failed assertion in the product fails the run, too. So does a run in which no lock was granted.
 //
-// Probes (internal/probe) count situations that must come up in some run.
+// A probe (internal/probe) counts how often a run reaches a situation that the simulation is meant to cover. Each such
+// situation must occur in at least one run.
 //
-// The hash of a run covers every event and its bytes. Two runs of one seed have the same hash; otherwise something in
-// the product depends on more than its inputs.
+// The hash of a run covers every event and its bytes. Two runs with the same seed must have the same hash. If the
+// hashes differ, some production code is not deterministic.
 //
 // # What is absent
 //
-// A server that has lost its identity stays out, and so does a server that lost its vote and waits for such a one.
-// Nobody replaces them, except in the profiles "members" and "orchestrated". Only in the latter do members shake hands
-// before they exchange messages.
+// If a server's disk has lost the server's identity, that server does not rejoin the cluster. A server that has lost
+// the record of its last vote must hear from every other voter before it takes part again, so it stays out too if one
+// of those voters has lost its identity. Such servers are replaced only in the profiles "members" and "orchestrated".
+// Only in "orchestrated" do members perform a handshake before they exchange messages.
 package sim

@@ -41,7 +41,8 @@ const (
 	Access       = "access"
 	Shapes       = "shapes" // lock modes
 	Raft         = "raft"
-	// MembersChange is named after its fault, which is schedule.Members.
+	// MembersChange is the profile in which the membership changes all the time. Its value is the name of the fault
+	// schedule.Members.
 	MembersChange = "members"
 )
 

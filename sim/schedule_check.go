@@ -13,7 +13,8 @@ import (
 // century bounds the times in a schedule: 64 bits of nanoseconds overflow after 292 years.
 const century = 100 * 365 * 24 * time.Hour
 
-// CheckSchedule returns a *schedule.Error for the first fault of a valid schedule that can't be simulated.
+// CheckSchedule checks that the simulator can inject every fault of s, which must be a valid schedule. It returns a
+// *schedule.Error for the first fault that can't be simulated.
 func CheckSchedule(s schedule.Schedule) error {
 	var jumped time.Duration
 	for i, strike := range s.Faults {
