@@ -35,11 +35,12 @@ func checkCommand() *cobra.Command {
 		Short: "Check recorded histories of any lock service",
 		Example: `chaos check history.jsonl
 chaos check --merge --clock-error 5ms client-*.jsonl`,
-		Long: `Check recorded histories from the simulator, from a cluster, or from any other lock service. They are lines of JSON, as
-docs/chaos/history.md describes. With - as FILE, standard input is read. Each file is a history of its own, unless --merge is given.
+		Long: `Check recorded histories from the simulator, from a cluster, or from any other lock service. A history has one
+JSON object on each line, as docs/chaos/history.md describes. With - as FILE, standard input is read. Each file is a
+history of its own, unless --merge is given.
 
-All histories are checked, even if one can't be read. The exit code is 1 if a history breaks a rule. Otherwise it is 64 if
-a file can't be read, and 4 if a history could not be decided or has no grant.`,
+All histories are checked, even if one can't be read. The exit code is 1 if a history breaks a rule. Otherwise it is 64
+if a file can't be read, and 4 if a history has no grant or its check reached no result.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(command *cobra.Command, files []string) error {
 			if c.steps < 1 {
@@ -65,7 +66,7 @@ a file can't be read, and 4 if a history could not be decided or has no grant.`,
 	command.Flags().IntVar(&c.steps, "steps", enoughSteps, "maximum number of steps of the linearizability search (porcupine) for one history")
 	command.Flags().BoolVar(&c.merge, "merge", false, "treat the files as one history, written by several clients")
 	command.Flags().DurationVar(&c.clockError, "clock-error", 0, "with --merge: maximum offset of each file's clock from true time")
-	addHTMLFlag(command.Flags(), &c.html, fmt.Sprint("up to ", maxReported, " histories, those that fail first,"))
+	addHTMLFlag(command.Flags(), &c.html, fmt.Sprint("up to ", maxReported, " histories, starting with the failed ones,"))
 	return command
 }
 

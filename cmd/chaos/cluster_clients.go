@@ -80,7 +80,7 @@ func holderCommand() *cobra.Command {
 }
 
 func (t *trialFlags) cron() *cobra.Command {
-	const short = "Run jobs of a millisecond on ten machines with a clock skew of one second: each must run once in each tick"
+	const short = "Schedule 1 ms jobs on ten machines with a clock skew of one second: each job must run exactly once per interval"
 	return t.clusterTrial("cron", short, func(ctx context.Context, c *trials.Cluster) error {
 		self, err := os.Executable()
 		if err != nil {
@@ -109,7 +109,7 @@ func cronMachineCommand() *cobra.Command {
 func (t *trialFlags) languages() *cobra.Command {
 	return &cobra.Command{
 		Use: "languages [EXAMPLES]", Args: cobra.MaximumNArgs(1),
-		Short: "Acquire, check and release a lock with curl and with Node.js (default directory: ./examples)",
+		Short: "Acquire, check and release a lock with curl and with Node.js, using the scripts in EXAMPLES (default: ./examples)",
 		RunE: func(_ *cobra.Command, args []string) error {
 			examples, err := filepath.Abs(append(args, "examples")[0])
 			if err != nil {
@@ -146,6 +146,6 @@ func (t *trialFlags) proxies() *cobra.Command {
 			})
 		},
 	}
-	command.Flags().StringVar(&manual, "manual", "docs/operate/proxies.md", "the `file` with the configurations")
+	command.Flags().StringVar(&manual, "manual", "docs/operate/proxies.md", "the Markdown `file` from which to take the proxies' configurations")
 	return command
 }

@@ -16,7 +16,7 @@ import (
 	"lockd/trials"
 )
 
-const clientFlagHelp = "test the client that this shell `command` drives (docs/chaos/driver.md)"
+const clientFlagHelp = "test your own client library, through the driver that this shell `command` starts (docs/chaos/driver.md)"
 
 // The defaults with --client, where each client is a process.
 const driverMembers, driverClients = 3, 6

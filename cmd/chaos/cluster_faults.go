@@ -33,23 +33,26 @@ type faultTrial struct {
 const faultTrialHelp = `Run real lockd processes on this machine, inject faults, and check what their clients saw.
 
 Without a subcommand, the faults are drawn from --seed, or read from the file --schedule. Members are killed and
-stopped, the leader is replaced, and connections are reset. Links are cut, slowed down and made lossy. Processes with
-clients are stopped, killed and cut off, also while they hold locks. All connections go through proxies in this process,
-so no privileges are needed.
+stopped, the leader is replaced, and connections are reset. Links are cut, slowed down and made lossy. Client processes
+are stopped, killed and cut off, also while they hold locks. All connections go through proxies in this process, so no
+privileges are needed.
 
-TCP loses no bytes: a lost packet arrives late and delays all later ones, and data sent over a cut link arrives when
-the link works again. Several clients share a process, and a fault of one of them affects all. In a schedule, server 0
-is the leader at that time. chaos replay takes a file of --save-schedule only if its profile is replaced by another.
+As in TCP, a faulty link loses no bytes: a lost packet arrives late and delays all later ones, and data sent over a cut
+link arrives when the link works again. Several clients share a process, so a fault that hits one client hits all
+clients in that process. In a schedule, server 0 means whichever member leads when the fault begins. To give a file from
+--save-schedule to chaos replay, first change its profile field to a profile of the simulator.
 
-Clients read, change and write a resource under their tokens. Their operations are recorded on one monotonic clock, and
-checked at the end as in the simulator. With --no-guard the resource accepts every token, and the trial must fail with a
-lost update. Two further clients in each process use semaphores, shared locks and sets, if the lockd has them.
+Clients read, change and write a shared resource, which checks their fencing tokens. Their operations are recorded on
+one monotonic clock, and checked at the end as in the simulator. With --no-guard the resource accepts every token, and
+the trial must fail with a lost update. Two further clients in each process use semaphores, shared locks and sets of
+locks, if the lockd binary supports them.
 
-With --client, each client is a process of that command, in any language. It is first tried against the rules of
-docs/reference/clients.md, as by the subcommand rules. The defaults are then 3 members and 6 clients.
+With --client, each client is a process that runs the given command, which may be written in any language. That client
+is first tested against the rules of docs/reference/clients.md, as in chaos cluster rules. The defaults are then 3
+members and 6 clients.
 
-The processes listen on free loopback ports, keep their data in a temporary directory, and exit with the command. Run the
-command inside the module, or name a lockd binary with --lockd.
+The processes listen on free loopback ports, keep their data in a temporary directory, and exit with the command. Run
+the command inside a clone of lockd, or name a lockd binary with --lockd.
 
 `
 

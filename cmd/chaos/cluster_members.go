@@ -14,7 +14,7 @@ import (
 
 func (t *trialFlags) kills() *cobra.Command {
 	var kills, clients int
-	const short = "Kill members repeatedly under load; at least every second victim is the leader"
+	const short = "Kill members repeatedly under load; at least half of the kills hit the leader"
 	command := t.clusterTrial("kills", short, func(ctx context.Context, c *trials.Cluster) error {
 		report, err := trials.Kills(ctx, c, kills, clients, progressWriter())
 		if err != nil {

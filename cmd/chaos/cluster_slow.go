@@ -19,8 +19,8 @@ type slowTrial struct {
 
 func (s *slowTrial) flags(command *cobra.Command, name string, delays []time.Duration, usage string) {
 	command.Flags().DurationSliceVar(&s.delays, name, delays, usage)
-	command.Flags().DurationVar(&s.Span, "duration", time.Minute, "how long clients work for each row; for half of that time, a single client works alone")
-	command.Flags().IntVar(&s.Runs, "runs", 5, "number of leader failures of each kind after that")
+	command.Flags().DurationVar(&s.Span, "duration", time.Minute, "how long clients work for each row of the result; for half of that time, a single client works alone")
+	command.Flags().IntVar(&s.Runs, "runs", 5, "number of leader failures of each kind to measure after --duration, for each row")
 }
 
 func milliseconds(counts ...int) (durations []time.Duration) {
@@ -32,7 +32,7 @@ func milliseconds(counts ...int) (durations []time.Duration) {
 
 func (t *trialFlags) far() *cobra.Command {
 	var s slowTrial
-	const short = "Delay the links between members: the leader must stay, and commands take no longer than the round trips"
+	const short = "Delay the links between members: the leader must not change, and requests must take no longer than their network round trips"
 	command := t.trial("far", short, func(ctx context.Context, setup trials.Setup) error {
 		s.Setup = setup
 		return s.measure(ctx, func(delay time.Duration) trials.Slowness { return trials.Slowness{Link: delay} })
@@ -44,7 +44,7 @@ func (t *trialFlags) far() *cobra.Command {
 
 func (t *trialFlags) slow() *cobra.Command {
 	var s slowTrial
-	const short = "Slow down the members' disks: the leader must stay, unless its disk alone is slow; needs root and FUSE"
+	const short = "Slow down the members' disks: the leader must not change, unless only its own disk is slow; needs root and FUSE"
 	command := t.trial("slow", short, func(ctx context.Context, setup trials.Setup) error {
 		s.Setup = setup
 		handedOver := s.handOver(ctx)

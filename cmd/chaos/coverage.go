@@ -30,11 +30,11 @@ func coverageCommand() *cobra.Command {
 		Long: `Print the statements of the service that simulated runs and drills never reach.
 
 The command builds the checkout in the working directory with coverage counters. It runs seeds of each profile that
-simulates a cluster, and the tests whose names begin with TestDrill. It measures raft, wal, lockfsm, server,
-client/session, lockset and the member encoding in wire. Assertion failures, text, and functions that no running server
-or client can call are counted separately.
+simulates a cluster, and the drills: randomized tests of one component, whose names begin with TestDrill. It measures
+raft, wal, lockfsm, server, client/session, lockset and the member encoding in wire. Assertion failures, code that only
+formats text, and functions that no running server or client can call are counted separately.
 
-The exit code is 4 if a seed or a drill fails, or if less than --min is reached.`,
+The exit code is 4 if a seed or a drill fails, or if the coverage is below --min.`,
 		Args: cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error {
 			if x.Seeds < 1 || x.Jobs < 1 {
@@ -49,11 +49,11 @@ The exit code is 4 if a seed or a drill fails, or if less than --min is reached.
 	flags := command.Flags()
 	flags.StringVar(&x.Profiles, "profile", "", "comma-separated profiles to run (default: all that simulate a cluster)")
 	commandline.Accumulate(flags, "profile", commandline.SeparatedBy(","))
-	flags.Uint64Var(&x.Seeds, "seeds", 40, "number of seeds for each profile; swarm gets more, and a profile with over 100 clients fewer")
+	flags.Uint64Var(&x.Seeds, "seeds", 40, "number of seeds for each profile; the profile swarm gets more seeds, and a profile with over 100 clients gets fewer")
 	flags.Uint64Var(&x.From, "from", 1, "the first seed, counted from the start of each profile's own range")
 	addJobsFlag(flags, &x.Jobs, "maximum number of parallel runs")
-	flags.BoolVar(&x.leftOut, "left-out", false, "also list the statements that do not count, each with its class")
-	flags.Float64Var(&x.minimum, "min", 0, "fail if less than this `percentage` is reached, without wal/os*.go")
+	flags.BoolVar(&x.leftOut, "left-out", false, "also list the statements that are excluded from the percentage, each with the reason")
+	flags.Float64Var(&x.minimum, "min", 0, "fail if less than this `percentage` of the statements is reached, not counting wal/os*.go")
 	return command
 }
 

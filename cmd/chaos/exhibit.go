@@ -23,11 +23,11 @@ func exhibitCommand() *cobra.Command {
 	var html string
 	command := &cobra.Command{
 		Use:   "exhibit [NAME]",
-		Short: "Show how a flawed lock design breaks, and lockd under the same faults",
+		Short: "Show how a flawed lock design breaks, and how lockd handles the same faults",
 		Example: `chaos exhibit           # lists the designs
 chaos exhibit redlock`,
-		Long: `Show how a flawed lock design breaks, and lockd under the same faults. Each exhibit has a fixed seed, and ends as
-described or with exit code 70.`,
+		Long: `Show how a flawed lock design breaks, and how lockd handles the same faults. Each exhibit is a simulated run
+with a fixed seed. If the run does not end as its description says, the exit code is 70.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(command *cobra.Command, names []string) error {
 			out, all := messagesBeside(command.OutOrStdout(), html), exhibits.All()

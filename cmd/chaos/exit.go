@@ -11,12 +11,12 @@ import (
 // exitCodes is the source of the tables in the help and in docs/chaos/commands.md.
 var exitCodes = []commandline.ExitCode{
 	{Code: campaign.ExitPass, Meaning: "Everything passed."},
-	{Code: campaign.ExitUnsafe, Meaning: "Safety was violated, or a trial of real processes broke one of its bounds."},
-	{Code: campaign.ExitStuck, Meaning: "A client was not served after the faults had stopped, or a run does not terminate."},
+	{Code: campaign.ExitUnsafe, Meaning: "Safety was violated, or a trial with real processes missed one of its required limits."},
+	{Code: campaign.ExitStuck, Meaning: "A client was not served after the faults had stopped, or a run did not terminate."},
 	{Code: campaign.ExitNondeterministic, Meaning: "One seed gave two different runs."},
 	{Code: campaign.ExitUnknown, Meaning: "The result is inconclusive, or the command was cancelled."},
 	{Code: campaign.ExitUsage, Meaning: "A flag, an argument or an input file is invalid."},
-	{Code: campaign.ExitHarness, Meaning: "The simulator or the self-test of its oracles failed, or a report can't be written."},
+	{Code: campaign.ExitHarness, Meaning: "The simulator or the self-test of its oracles (checkers) failed, or a report can't be written."},
 }
 
 var exitCodesHelp = "Exit codes:\n" + commandline.ExitCodesHelp(exitCodes) +

@@ -42,12 +42,11 @@ func explainCommand() *cobra.Command {
 
 ` + runNameHelp + `FILE is a schedule file; write ./17 if its name is a number.
 
-The lines are the guarantee that was broken, what was found instead,
-and the events that led there. They are facts from the record of the shrunken run: no line says where the bug is. The
-last one is the command that shows more. It needs the shrunken schedule, which is therefore written to a file even
-without --save-schedule.
+The output names the broken guarantee, what happened instead, and the events that led there. It reports only what
+happened in the shrunken run, and does not say where the bug is. The last line is a command that shows more detail. That
+command needs the shrunken schedule, so the schedule is written to a file even without --save-schedule.
 
-The exit code is that of the run.
+The exit code reports the result of the run.
 
 ` + exitCodesHelp,
 		Args: cobra.MaximumNArgs(1),

@@ -29,11 +29,12 @@ func exploreCommand() *cobra.Command {
 		Long: `Check every state that a few Raft nodes can reach within bounds.
 
 The nodes are the real consensus core and its log, without the rest of the service. Every order of events is tried. In
-each state the invariants of Raft must hold. If one does not, a transcript shows the fewest actions that lead there.
-Each bound multiplies the states, so lower --timeouts when you raise another one.
+each state the invariants of Raft must hold. If an invariant is broken, a transcript shows the shortest sequence of
+actions that breaks it. Raising a bound multiplies the number of states, so lower --timeouts when you raise another
+bound.
 
-The exit code is 0 if all states within the bounds, or within the depth, are safe, 1 if one is unsafe, 2 if one does
-not heal, and 4 if the time ran out or the search was cancelled.`,
+The exit code is 0 if all states within the bounds, or within the depth, are safe, 1 if a state is unsafe, 2 if --heal
+finds a state from which the cluster does not recover, and 4 if the time ran out or the search was cancelled.`,
 		Example: "chaos explore --timeouts 1 --corruptions 1 --heal",
 		Args:    cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error {
@@ -55,7 +56,7 @@ func (x *exploration) flags(flags *pflag.FlagSet) {
 	flags.IntVar(&b.Nodes, "nodes", 3, "number of members, 1 to 5")
 	flags.IntVar(&b.Depth, "depth", 100, "maximum number of actions in a sequence")
 	flags.Uint64Var((*uint64)(&b.Terms), "terms", 4, "maximum term; the cluster is bootstrapped in term 1")
-	flags.IntVar(&b.Late, "late", 0, "maximum number of messages and unfinished disk writes that stay in flight while time passes; other messages are lost. Losses and reordering are not bounded")
+	flags.IntVar(&b.Late, "late", 0, "maximum number of messages and unfinished disk writes that stay in flight across a timeout, a proposal or a restart; all other messages in flight are then lost. Message loss and reordering have no bound")
 	flags.IntVar(&b.Proposals, "proposals", 1, "maximum number of client commands")
 	flags.IntVar(&b.Changes, "changes", 0, "maximum number of membership changes, in which a leader is asked to remove voters")
 	flags.IntVar(&b.Removed, "removed", 1, "maximum number of voters that one change removes")
@@ -63,8 +64,8 @@ func (x *exploration) flags(flags *pflag.FlagSet) {
 	flags.IntVar(&b.Crashes, "crashes", 0, "maximum number of power losses, which discard what is not durable; with 0, records are durable immediately")
 	flags.IntVar(&b.Timeouts, "timeouts", 4, "maximum total number of election timeouts, heartbeats and quorum checks, over all members")
 	flags.IntVar(&b.Snapshots, "snapshots", 0, "maximum number of snapshots with which members compact their logs")
-	flags.IntVar(&b.Learners, "learners", 0, "number of further nodes that a leader may add; at most 5 together with --nodes")
-	flags.IntVar(&b.LostRecords, "lost-records", 0, "maximum number of restarts without the last records of the log, which may hold a vote")
+	flags.IntVar(&b.Learners, "learners", 0, "number of further nodes that a leader may add; this number plus --nodes must be at most 5")
+	flags.IntVar(&b.LostRecords, "lost-records", 0, "maximum number of restarts in which a member has lost the last records of its log, and with them perhaps its vote")
 	flags.IntVar(&b.Corruptions, "corruptions", 0, "maximum number of restarts with an unreadable snapshot, or an unreadable record before the last one")
 	flags.BoolVar(&b.Heal, "heal", false, "also check that the cluster recovers from every state once the faults stop; this is much slower")
 	flags.DurationVar(&x.limit, "time-limit", 5*time.Minute, "stop the search after this much wall-clock time")

@@ -25,7 +25,7 @@ func (f *resultFiles) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&f.json, "json", "", "write the summary to this `file`, as JSON; - is standard output")
 	flags.StringVar(&f.junit, "junit", "", "write a JUnit XML report to this `file`; - is standard output")
 	addHTMLFlag(flags, &f.html, "the findings and of what was checked")
-	flags.BoolVar(&f.counters, "counters", false, "print how often each fault was injected and observed, and each probe was reached")
+	flags.BoolVar(&f.counters, "counters", false, "print how often each fault was injected and had an effect, and how often each probe (a situation that runs should reach) was reached")
 }
 
 // messagesBeside is where people read messages while files of these names are written: standard error if one of the

@@ -43,11 +43,11 @@ func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "chaos",
 		Short: "Simulate the lock service under faults, and check every run",
-		Example: `chaos run --seeds 100       # lockd's: simulate 100 clusters
+		Example: `chaos run --seeds 100       # lockd: simulate 100 clusters
 chaos test ./...            # your program: run its Go tests from seeds
 chaos try -- ./driver       # your lock: put it through crashes and pauses
 chaos check history.jsonl   # your recording: check what the clients saw`,
-		Long: `Whose code do you want to test: lockd's, your program, your lock or your recording? There is a command for each.
+		Long: `Test lockd, your own program or another lock service under faults, or check a recording of what clients saw.
 
 A profile and a seed, written as rollbacks/14, determine one simulated run with all its faults, so every failure can be
 repeated.

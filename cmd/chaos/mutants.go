@@ -39,21 +39,25 @@ func mutantsCommand() *cobra.Command {
 		Example: "chaos mutants --only skipped-sync --shrink",
 		Long: `Build the service with known bugs, one at a time, and check that each is found.
 
-Each bug is a patch, which says why the bug is plausible and which oracles may find it. The command builds a chaos
-binary with the patches, without changing the sources, and runs seeds with one bug enabled until a run fails.
+Each bug (a mutant) is a patch, which says why the bug is plausible and which oracles (checkers) may find it. The
+command builds a chaos binary with the patches, without changing the sources, and runs seeds with one bug enabled until
+a run fails.
 
-A bug has escaped if half of the base seeds or more do not find it within --cpu, or if an oracle finds it that its
-patch does not name. The exit code is then 4.
+Each search for a bug starts at a base seed, and --bases sets the number of searches. A bug has escaped if at least half
+of the searches miss it within --cpu, or if it is found by an oracle that its patch does not name. The command then
+exits with 4.
 
-With --profile the search ignores what the patches name, and runs these profiles under all oracles, as for an unknown bug.
+With --profile, the search treats each bug as unknown: it runs the given profiles with all oracles, instead of the
+profiles and oracles that the patch names.
 
-With --correct the patches are changes that are no bugs, and each must pass --seeds runs under all oracles. The exit
-code is 4 if one fails.
+With --correct the patches are harmless changes, and each must pass --seeds runs with all oracles. The exit code is 4 if
+a run fails.
 
 With --generate the bugs are small mechanical changes to raft, wal, lockfsm, server, client/session, lockset and the
-member encoding in wire. Each faces the same seeds of all profiles, and the package tests. The command prints the share
-that was killed, what killed each mutant, and the survivors. Survivors change the exit code only with --min.
-If --only names daemon, transport or client, as in 'daemon/*', their mutants are drawn too, and face only tests.`,
+member encoding in wire. Each mutant is tested with the same seeds of all profiles, and with the package tests. The
+command prints the share of mutants that were killed (detected), what killed each, and the survivors. Survivors change
+the exit code only with --min. If --only names daemon, transport or client, as in 'daemon/*', mutants of these packages
+are generated too, and only the package tests run on them.`,
 		Args: cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error {
 			mode, err := mutantsMode(command.Flags())
@@ -72,20 +76,20 @@ If --only names daemon, transport or client, as in 'daemon/*', their mutants are
 	flags.StringVar(&x.folder, "dir", "mutants", "`directory` with the patches")
 	flags.StringVar(&x.only, "only", "", "use only the patches with these comma-separated `names` or patterns, such as wal-* (default: all)")
 	commandline.Accumulate(flags, "only", commandline.SeparatedBy(","))
-	flags.StringVar(&x.selection.Part, "part", "", "use only part `I/N` of the patches, by a hash of their names; I is any number, and N consecutive ones cover all patches")
-	flags.StringVar(&x.selection.Changed, "changed", "", "use only the patches that differ from this `commit`, or that change a file which does; with --part, use both selections")
-	flags.BoolVar(&x.correct, "correct", false, "use the patches in the subdirectory correct, which are no bugs and must pass")
-	flags.StringArrayVar(&x.Explore, "explore", nil, "search with chaos explore and these `flags`, whatever the patches name; repeat it to try several bounds in turn")
+	flags.StringVar(&x.selection.Part, "part", "", "use only part `I/N` of the patches, split by a hash of their names; I may be any number, and N consecutive values of I cover all patches")
+	flags.StringVar(&x.selection.Changed, "changed", "", "use only the patches that have changed since this `commit`, or that apply to a file that has changed; with --part, use the patches of that part too")
+	flags.BoolVar(&x.correct, "correct", false, "use the patches in the subdirectory correct, which are harmless changes and must pass")
+	flags.StringArrayVar(&x.Explore, "explore", nil, "search with chaos explore and these `flags`, instead of the search that each patch names; repeat the flag to try several bounds in turn")
 	flags.Uint64Var(&x.Seeds, "seeds", 200, "number of seeds for each patch of --correct")
-	flags.Uint64Var(&x.From, "from", 1, "the first base seed; the others follow a billion apart")
-	flags.IntVar(&x.BaseSeeds, "bases", 1, "number of base seeds for each mutant; the table has their median")
+	flags.Uint64Var(&x.From, "from", 1, "seed at which the first search starts; each further search of --bases starts a billion seeds later")
+	flags.IntVar(&x.BaseSeeds, "bases", 1, "number of searches for each mutant, each from its own base seed; the table shows the median search")
 	flags.DurationVar(&x.CPULimit, "cpu", time.Minute, "maximum CPU time for each mutant and base seed")
 	flags.DurationVar(&x.TimeLimit, "time-limit", 0, "start no more searches after this much wall-clock time, and list the remaining mutants; 0 means no limit")
-	flags.Uint64Var(&x.turn, "turn", 0, "index of the first mutant, modulo their count; vary it so that --time-limit does not always skip the same ones")
+	flags.Uint64Var(&x.turn, "turn", 0, "index of the mutant to start with, modulo the number of mutants; vary it so that --time-limit does not always skip the same mutants")
 	addJobsFlag(flags, &x.Jobs, "number of mutants to search for in parallel")
 	flags.BoolVar(&x.Shrink, "shrink", false, "also shrink the schedule that found each mutant")
-	flags.StringVar(&x.markdown, "markdown", "", "write the table to this `file`; with --only, --part or --changed, other rows are kept")
-	flags.StringVar(&x.pace, "pace", "", "compare with the table in this `file`, and fail if a mutant takes 200 times as many seeds, or if more searches are slow than chance explains")
+	flags.StringVar(&x.markdown, "markdown", "", "write the table to this `file`; with --only, --part or --changed, the file's rows for other mutants are kept")
+	flags.StringVar(&x.pace, "pace", "", "compare with an earlier --markdown table in this `file`; fail if finding a mutant takes 200 times as many seeds as there, or if more searches are slow than can be explained by chance")
 	g.addFlags(flags)
 	return command
 }

@@ -40,8 +40,9 @@ func replayCommand() *cobra.Command {
 chaos replay schedule.json --html report.html`,
 		Long: `Run one seed or schedule file again, and print what happens.
 
-` + runNameHelp + `A schedule file (docs/chaos/schedules.md) lists all faults of a run, so it can't be combined with the flags that describe a
-run. If it names an oracle, the replay reports whether that oracle still fires. The exit code is that of the run.
+` + runNameHelp + `A schedule file (docs/chaos/schedules.md) lists all faults of a run, so it can't be combined with the
+flags that describe a run. If the file names the oracle (checker) that failed, the replay reports whether that oracle
+still fails. The exit code reports the result of the run.
 
 ` + exitCodesHelp,
 		Args: cobra.MaximumNArgs(1),

@@ -26,15 +26,17 @@ func runCommand() *cobra.Command {
 chaos run --profile all --seeds 1000 --shard 1/2 --junit junit.xml`,
 		Long: `Run many seeds, and check each run.
 
-First the oracles are tested on histories that are known to be right or wrong. Failures in which one oracle fired at
-one location in the code are a finding. Its first run is printed early. At the end each finding is printed with the
-number of its runs, and the command that explains the shortest one.
+First the oracles, which check each run, are themselves tested on histories that are known to be right or wrong. Runs
+that fail the same oracle at the same location in the code are grouped into one finding. The first failure of each
+finding is printed while the seeds are still running. At the end, each finding is printed with its number of runs, and
+with the command that explains its shortest run.
 
-One seed in twenty is run twice, on another thread, and must give the same hash. If a profile has fifty runs or more, a
-fault that was injected twenty times and never made a difference is a failure too.
+To check determinism, one seed in twenty is run again on another thread, and both runs must have the same hash. The
+command also fails if, in fifty or more runs of a profile, a kind of fault never had an effect although it was injected
+at least twenty times (more for some disk faults).
 
-With --ledger, the command runs seeds that the file does not have yet, and adds them to it, so that many runs add up
-(docs/chaos/ledger.md).
+With --ledger, the command runs only seeds that the ledger file does not list yet, and records them there, so that each
+invocation tests new seeds (docs/chaos/ledger.md).
 
 ` + exitCodesHelp,
 		Args: refuseRunName,
@@ -64,7 +66,7 @@ With --ledger, the command runs seeds that the file does not have yet, and adds 
 	addSeedPlanFlags(flags, &c.SeedPlan)
 	addJobsFlag(flags, &c.Jobs, "maximum number of parallel runs; reduced if processors or memory are short")
 	flags.BoolVar(&c.Twice, "twice", false, "run every seed twice and compare the hashes, instead of one seed in twenty")
-	flags.BoolVar(&c.StopAtFailure, "stop", false, "end with the first seed that fails")
+	flags.BoolVar(&c.StopAtFailure, "stop", false, "stop after the first seed that fails")
 	flags.DurationVar(&c.CPULimit, "cpu", 0, "start no more runs after this much CPU time; 0 means no limit")
 	flags.DurationVar(&c.TimeLimit, "time-limit", 0, "start no more runs after this much wall-clock time; 0 means no limit")
 	addWatchdogFlag(flags, &c.Watchdog)
@@ -84,9 +86,9 @@ func refuseRunName(command *cobra.Command, arguments []string) error {
 }
 
 func addSeedPlanFlags(flags *pflag.FlagSet, p *campaign.SeedPlan) {
-	flags.StringVar(&p.Profiles, "profile", sim.Profiles()[0].Name, "profile of the runs, or all for a mix of every profile that must pass; the seeds rotate through a comma-separated list")
+	flags.StringVar(&p.Profiles, "profile", sim.Profiles()[0].Name, "profile of the runs, or all for a mix of every profile that must pass; with a comma-separated list, successive seeds use its profiles in turn")
 	commandline.Accumulate(flags, "profile", commandline.SeparatedBy(","))
-	flags.StringVar(&p.NodeCounts, "nodes", "", "number of members, 1 to 9; the seeds rotate through a comma-separated list (default: the profile's)")
+	flags.StringVar(&p.NodeCounts, "nodes", "", "number of members, 1 to 9; with a comma-separated list, successive seeds use its numbers in turn (default: the profile's)")
 	commandline.Accumulate(flags, "nodes", commandline.SeparatedBy(","))
 	addSizeFlags(flags, &p.WorldOptions)
 	flags.Uint64Var(&p.Seeds, "seeds", 100, "total number of seeds, over all shards")

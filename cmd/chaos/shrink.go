@@ -32,13 +32,13 @@ func shrinkCommand() *cobra.Command {
 		Example: "chaos shrink rollbacks/14 --save-schedule schedule.json",
 		Long: `Find the fewest faults with which a run still fails, and write them to a schedule file, for replay.
 
-` + runNameHelp + `First the faults of the run are recorded and replayed, and the same check has to
-fail. Then faults, spans of time, servers, clients and their operations are removed for as long as that check fails.
-The result is replayed once more. Most failures take less than a second, and one that needs a coincidence a minute or
-two. If --max-runs or --cpu ends the search, the smallest schedule so far is written.
+` + runNameHelp + `First the faults of the run are recorded and replayed, and the replay must fail the same check as the
+run. Then faults, spans of time, servers, clients and their operations are removed for as long as that check still
+fails. The result is replayed once more. Most failures shrink in less than a second. A failure that depends on exact
+timing takes a minute or two. If --max-runs or --cpu ends the search, the smallest schedule so far is written.
 
-Exit code 3 means that a replay did not fail as the run did. Exit code 4 means that the run passes, or that the
-command was cancelled: it then writes the smallest schedule that it has found.
+Exit code 3 means that a replay did not fail as the run did. Exit code 4 means that the run passes, or that the command
+was cancelled. A cancelled command still writes the smallest schedule that it has found.
 
 ` + exitCodesHelp,
 		Args: cobra.MaximumNArgs(1),

@@ -22,11 +22,12 @@ import (
 
 func testCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "test [PACKAGES] [flags of go test]", Short: "Run your Go tests so that each seed of clienttest repeats exactly",
+		Use: "test [PACKAGES] [flags of go test]", Short: "Run your Go tests so that each seed of clienttest.Simulate is exactly repeatable",
 		Example: `chaos test ./...
 CLIENTTEST_SEED=17 chaos test ./billing -run TestInvoices`,
-		Long: `Run go test with an overlay of Go's runtime, in which a seed of clienttest.Simulate also decides the order of
-goroutines, maps and random numbers. The first seed of each test, and one that fails, run twice to check that.
+		Long: `Run go test with a patched Go runtime (a build overlay), so that the seed of clienttest.Simulate also decides
+goroutine scheduling, map order and random numbers. To check that runs repeat exactly, the first seed of each test and
+any failing seed are run twice.
 
 The Go installation is not changed. The first build compiles everything again, and the tests of a package run one at a
 time. The overlay needs an installed ` + overlay.Version + `; otherwise the tests run without it, and a warning says so.`,

@@ -34,12 +34,12 @@ func tryCommand() *cobra.Command {
 		Example: `chaos try -- python3 driver.py
 chaos try --proxy 127.0.0.1:6379 -- python3 driver.py redis://127.0.0.1:6379
 chaos try --fault ./restart-redis.sh --require outage,crash -- ./driver`,
-		Long: `Find out how any lock behaves under faults. COMMAND is a driver: a program of about 30 lines that uses your lock library
-(docs/chaos/try.md). Copies of it compete for locks, and are paused and killed. With --proxy, their messages are also
-held up and lost. No server is started.
+		Long: `Find out how any lock behaves under faults. COMMAND is a driver: a program of about 30 lines that uses your
+lock library (docs/chaos/try.md). chaos runs several copies of the driver, which compete for locks, and pauses and kills
+them. With --proxy, it also delays and drops their messages. You start the lock's servers yourself.
 
 The report answers these questions: ` + strings.Join(questionNames(), ", ") + `.
-The command fails if a required answer is no, and is inconclusive if one was not tested.`,
+The command fails if a question in --require is answered with no, and is inconclusive if such a question was not tested.`,
 		RunE: func(command *cobra.Command, arguments []string) error {
 			t.driver, t.Proxied = arguments, len(t.servers) > 0
 			t.Redactor = tryout.NewRedactor(slices.Concat(t.driver, t.Faults, t.servers, os.Environ())...)
@@ -57,12 +57,12 @@ The command fails if a required answer is no, and is inconclusive if one was not
 		return errors.New(tryout.NewRedactor(os.Args...).Redact(explainFlag(command, err).Error()))
 	})
 	flags := command.Flags()
-	flags.DurationVar(&t.TTL, "ttl", 3*time.Second, "the lease that drivers are to ask for, at least 1s; a round takes about 20 times as long, and 40 or more with --proxy")
-	flags.DurationVar(&t.Duration, "duration", 0, "go on after the first round until this time is over")
+	flags.DurationVar(&t.TTL, "ttl", 3*time.Second, "TTL that the drivers request for their locks, at least 1s; a round of faults takes about 20 TTLs, or 40 or more with --proxy")
+	flags.DurationVar(&t.Duration, "duration", 0, "keep testing after the first round of faults, until this much time has passed")
 	flags.Uint64Var(&t.Seed, "seed", 1, "seed of the faults")
 	flags.StringArrayVar(&t.Faults, "fault", nil, "a shell `command` that breaks the lock's servers, and returns when they work again; may be repeated")
 	flags.StringArrayVar(&t.servers, "proxy", nil, "put a proxy before the server at this `host:port`, and give drivers its address instead; may be repeated")
-	flags.IntVar(&t.Clients, "clients", 24, "number of drivers that run at once, 3 to 100; fewer take fewer samples")
+	flags.IntVar(&t.Clients, "clients", 24, "number of drivers that run at once, 3 to 100; fewer drivers give fewer samples for each answer")
 	flags.StringVar(&t.json, "json", "", "write the answers to this `file`, as JSON; - is standard output")
 	flags.StringSliceVar(&t.required, "require", nil, "the comma-separated `questions` whose answer must be yes (default: exclusion; network with --proxy; outage with --fault)")
 	addHTMLFlag(flags, &t.html, "the run")

@@ -27,16 +27,16 @@ type target struct {
 func (t *target) addFlags(command *cobra.Command) {
 	flags := command.Flags()
 	flags.Uint64Var(&t.seed, "seed", 0, "seed of the run; 0x... is hexadecimal")
-	flags.StringVar(&t.Profile, "profile", sim.Profiles()[0].Name, "profile of the run, or all for the one that the seed has in that mix; chaos profiles lists them")
+	flags.StringVar(&t.Profile, "profile", sim.Profiles()[0].Name, "profile of the run, from chaos profiles; all means the profile that chaos run --profile all uses for this seed")
 	flags.IntVar(&t.Nodes, "nodes", 0, "number of members, 1 to 9 (default: the profile's)")
 	addSizeFlags(flags, &t.WorldOptions)
 }
 
 func addSizeFlags(flags *pflag.FlagSet, o *campaign.WorldOptions) {
 	flags.IntVar(&o.Clients, "clients", 0, "number of clients, 1 to 1000 (default: the profile's)")
-	flags.StringVar(&o.Judge, "oracle", "", "use only the oracle with this `name`, and the product's own assertions; guarantees: all but those of time, reasons, status, encoding and protocol, and the checks of copied disks (default: all)")
+	flags.StringVar(&o.Judge, "oracle", "", "check the run only with the oracle (checker) of this `name` and with lockd's own assertions. The name guarantees selects all oracles except the stricter ones for time, reasons, status, encoding and protocol, and skips the checks of copied disks (default: all)")
 	commandline.AddAlias(flags, "oracle", "judge", "")
-	flags.DurationVar(&o.Duration, "duration", 0, "simulated time with faults, up to 1h; then a majority heals, and every client must be served (default: the profile's)")
+	flags.DurationVar(&o.Duration, "duration", 0, "simulated time with faults, up to 1h; then a majority of the members is repaired, and every client must be served (default: the profile's)")
 }
 
 func addWatchdogFlag(flags *pflag.FlagSet, d *campaign.Watchdog) {
@@ -73,7 +73,8 @@ func (t *target) worldOfFile(command *cobra.Command, file string) (sim.Config, e
 }
 
 // runNameHelp is for the commands that take a run.
-const runNameHelp = `RUN is a profile and a seed, as in rollbacks/14, unless a file has that path. A bare seed has the profile of --profile.
+const runNameHelp = `RUN is a profile and a seed, as in rollbacks/14, unless a file has that path. If RUN is only a
+seed, --profile gives the profile.
 
 `
 

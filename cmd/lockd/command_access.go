@@ -24,11 +24,12 @@ func newAccessTest() *cobra.Command {
 	command := &cobra.Command{
 		Use: "test IDENTITY RIGHT [NAME]", Short: "Test whether the access rules give an identity a right",
 		Example: "lockd access test cert:app lock app/report --access-rules access.yaml",
-		Long: `Test whether the access rules give an identity a right, and print the first rule that does. The command only reads
-the file and its key sets; it asks no server.
+		Long: `Test whether the access rules give an identity a right, and print the first rule that does. The command reads
+only the rules file and the JWT key sets that the file names. It contacts no server.
 
-IDENTITY is cert:NAME, secret:NAME or jwt:ISSUER/SUBJECT. RIGHT is lock, see or revoke with the NAME of a lock, or
-manage without one. The exit code is 0 if the right is given, and 1 if it is not, even with report-only.`,
+IDENTITY is cert:NAME, secret:NAME or jwt:ISSUER/SUBJECT. RIGHT is lock, see, revoke or manage. All rights but manage
+need the NAME of a lock. The exit code is 0 if the rules give the right, and 1 if they don't, even if they have
+report-only set.`,
 		Args: takes("IDENTITY", "RIGHT", "[NAME]"),
 	}
 	printer := newPrinter(command)

@@ -35,14 +35,14 @@ lockd access add video --secret --quota 500`,
 		Long: `Add a team to the directory that lockd setup has written. The team gets a client directory NAME with a certificate or
 a secret, and may take and see the locks whose names begin with NAME/.
 
-Its rule and its quota are added to each member's access.yaml in that directory, whose comments stay as they are. The
-command contacts no machine: copy the rules to the members, and the new directory to the team.`,
+The team's rule and quota are added to each member's access.yaml in the setup directory. Comments in these files are
+kept. The command changes only local files, so copy each access.yaml to its member, and the new directory to the team.`,
 	}
 	plan := teamPlan{teamDirectory: newTeamDirectory(command), signing: signingFlags{days: addDaysFlag(command)}}
 	flags := command.Flags()
-	prefixes := flags.String("prefix", "", "comma-separated `prefixes` of the team's locks, which it may share with others; a missing slash is added at the end of each (default: NAME/)")
+	prefixes := flags.String("prefix", "", "comma-separated `prefixes` of the team's locks; several teams may share a prefix, and a missing final slash is added (default: NAME/)")
 	commandline.Accumulate(flags, "prefix", commandline.SeparatedBy(","))
-	flags.IntVar(&plan.Quota, "quota", 0, "maximum `number` each of sessions, locks and waiters (default: as the rules say for all, else 10000)")
+	flags.IntVar(&plan.Quota, "quota", 0, "maximum `number` of the team's sessions, of its locks and of its waiters (default: the quota that the rules set for everybody, else 10000)")
 	secret := flags.Bool("secret", false, "give the team a secret instead of a certificate")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		if plan.Name = arguments[0]; *secret {

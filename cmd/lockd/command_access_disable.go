@@ -12,12 +12,12 @@ import (
 func newAccessDisable() *cobra.Command {
 	command := &cobra.Command{
 		Use: "disable", Short: "Let members serve clients without access rules again", Args: takes(),
-		Long: `Once a leader has enforced access rules, the cluster requires them, and a member that is started without them serves no
-client. To turn rules off, set report-only in the file of every member, run this command, and then restart the members
-without --access-rules, one at a time.
+		Long: `Once a leader has enforced access rules, the cluster requires them, and a member that is started without them
+serves no client. To turn rules off, set report-only in every member's rules file, run this command, and then restart
+the members without --access-rules, one at a time.
 
-The command needs the right to manage, although the rules only report. A leader that enforces rules later requires them
-again.`,
+The command needs the manage right, even in report-only mode. If a leader later enforces rules again, the cluster
+requires them again.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(*cobra.Command, []string) error {

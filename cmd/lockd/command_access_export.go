@@ -18,11 +18,13 @@ func newAccessExport() *cobra.Command {
 		Use: "export", Short: "Write the lockd.json that the client libraries read", Args: takes(),
 		Example: `lockd access export --config billing/lockd.yaml
 lockd access export --urls https://lockd.example:443`,
-		Long: `Write the connection settings of the configuration file into a JSON file beside it: lockd.json for lockd.yaml. The
-clients for Go, Python and TypeScript read that file when LOCKD_CONFIG is set. Run this again after each edit.
+		Long: `Write the connection settings of the configuration file into a JSON file beside it: lockd.json for lockd.yaml.
+The clients for Go, Python and TypeScript read that file when LOCKD_CONFIG is set. Run this command again whenever you
+edit the YAML file.
 
-Without --urls, the HTTP addresses stay as they are. If there are none, or the endpoints or the use of TLS have changed,
-they are inferred: each endpoint's port plus 2. No server is asked, and no variable is written into the file.`,
+Without --urls, the JSON file keeps its HTTP addresses. If it has none, or if the endpoints or the use of TLS have
+changed, the command derives the addresses by adding 2 to each endpoint's port. It contacts no server, and does not
+export settings from environment variables.`,
 	}
 	urls := addAddressListFlag(command.Flags(), "urls", nil, "HTTP `addresses` to write, such as that of a load balancer")
 	command.RunE = func(command *cobra.Command, _ []string) error {

@@ -17,11 +17,12 @@ func newAccessRemove() *cobra.Command {
 	command := &cobra.Command{
 		Use: "remove TEAM", Short: "Remove a team's rules, quotas and secrets", Args: takes("TEAM"),
 		Example: "lockd access remove billing",
-		Long: `Remove a team from each member's access.yaml in the directory that lockd setup has written. TEAM is a name, or an
-identity such as cert:billing. A shared rule keeps its other identities. Comments stay, except those within a removed
-entry. The last administrator can't be removed.
+		Long: `Remove a team from each member's access.yaml in the directory that lockd setup has written. TEAM is a name, or
+an identity such as cert:billing. A rule that names several identities is kept for the remaining ones. Comments stay,
+except those within a removed entry. The last administrator can't be removed.
 
-The command contacts no machine: copy the rules to the members. It prints what the team still has after that.`,
+The command changes only local files, so copy each access.yaml to its member. The output says which rights, locks and
+credentials the team will still have afterwards.`,
 	}
 	directory := newTeamDirectory(command)
 	command.RunE = func(command *cobra.Command, arguments []string) error {

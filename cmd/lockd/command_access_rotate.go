@@ -17,11 +17,12 @@ func newAccessRotate() *cobra.Command {
 	command := &cobra.Command{
 		Use: "rotate TEAM", Short: "Replace a team's secret", Args: takes("TEAM"),
 		Example: "lockd access rotate video",
-		Long: `Replace a team's secret in the directory that lockd setup has written: in TEAM/secret.key, and its hash in each
-member's access.yaml. All earlier secrets of the team are withdrawn. Its identity stays, and so do its sessions.
+		Long: `Replace a team's secret in the directory that lockd setup has written. The new secret goes into
+TEAM/secret.key, and its hash into each member's access.yaml. All earlier secrets of the team are withdrawn. The team
+keeps its identity and its sessions.
 
-The command contacts no machine. Copy the secret to the team first, and then the rules to the members: a running client
-uses its old secret until the members accept the new one. If the secret has leaked, copy the rules first.`,
+The command changes only local files. Copy the secret to the team first, and then the rules to the members: a running
+client uses its old secret until the members accept the new one. If the secret has leaked, copy the rules first.`,
 	}
 	directory := newTeamDirectory(command)
 	command.RunE = func(command *cobra.Command, arguments []string) error {

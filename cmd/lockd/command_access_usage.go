@@ -16,9 +16,9 @@ func newAccessUsage() *cobra.Command {
 	command := &cobra.Command{
 		Use: "usage", Short: "Show what each identity uses of its quota, and when its credentials expire", Args: takes(),
 		Example: "lockd access usage --config lockd-cluster/admin/lockd.yaml",
-		Long: `Show the sessions, locks and waiters of each identity that is in use, beside its quota, the most urgent first. EXPIRES
-is when the first of its certificates or JWTs in use expires. Without the right to see all names, you get only your own
-identity.`,
+		Long: `Show the sessions, locks and waiters of each active identity, beside its quota. Identities that are closest to
+their quota, or whose certificate expires soon, come first. EXPIRES is the earliest expiry of the certificates and JWTs
+that the identity uses. Without the right to see all lock names, you see only your own identity.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(*cobra.Command, []string) error {

@@ -28,13 +28,14 @@ func newAcquire() *cobra.Command {
 		Use:     "acquire NAME",
 		Short:   "Acquire a lock that lasts for its TTL",
 		Example: "token=$(lockd acquire -q --ttl 1m app/report)",
-		Long: `Acquire a lock in a new session, print its token, and exit. The lock is held until lockd release, or until its TTL has
-passed since this command exited. lockd renew SESSION restarts the TTL. While this command waits for the lock, it renews
-the session itself. With --at-most, lockd renew fails once the lock has been held for that duration. After a release,
-the empty session stays in lockd sessions until its TTL has passed.
+		Long: `Acquire a lock in a new session, print its token, and exit. The lock stays held until you run lockd release, or
+until the TTL, counted from this command's exit, runs out. lockd renew SESSION restarts the TTL. While this command
+waits for the lock, it renews the session itself. With --at-most, lockd renew fails once the lock has been held for that
+duration. After a release, the empty session stays in lockd sessions until its TTL has passed.
 
-With --seats or --shared the command also prints the grant's place, and with --seats its seat. All holders of a shared
-lock have the same token, so lockd release needs that place. --quiet does not print it: use --output json.`,
+With --seats or --shared, the command also prints the grant's place (its queue number), and with --seats its seat
+number. All holders of a shared lock have the same token, so lockd release needs the place to tell them apart. --quiet
+does not print the place, so use --output json in scripts.`,
 		Args: takes("NAME"),
 	}
 	printer, servers, request := newPrinter(command), newServerFlags(command), newLockRequest(command, 30*time.Second, "print only the token, and nothing if another client holds the lock")
@@ -100,10 +101,11 @@ func newRelease() *cobra.Command {
 		Example: "lockd release app/report 34",
 		Long: `Release a lock by its token, no matter which session holds it. A stale token is refused, and nothing changes.
 
-The lock passes on immediately, and a holder that is still working notices this only later. To take a lock from a job
-that may still run, use lockd revoke.
+The next waiter gets the lock immediately, even if the old holder is still working and has not noticed the release. To
+take a lock from a job that may still run, use lockd revoke.
 
-All holders of a shared lock have the same token, so it needs --place as well. lockd acquire and lockd show print it.`,
+All holders of a shared lock have the same token, so use --place to say which holder to release. lockd acquire and lockd
+show print each holder's place (its queue number).`,
 		Args: takes("NAME", "TOKEN"),
 	}
 	servers := newServerFlags(command)
@@ -136,8 +138,8 @@ func newRenew() *cobra.Command {
 	command := &cobra.Command{
 		Use: "renew SESSION", Short: "Renew a session for its full TTL", Args: takes("SESSION"),
 		Example: "lockd renew 984424332343285",
-		Long: `Renew a session for its full TTL. If its lock was revoked, the session is not renewed: the command prints who has
-revoked the lock and why, and the exit code is 65. Stop the work then, and call lockd release.`,
+		Long: `Renew a session for its full TTL. If the session's lock was revoked, the session is not renewed: the command
+prints who has revoked the lock and why, and the exit code is 65. Stop the work then, and call lockd release.`,
 	}
 	servers := newServerFlags(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {
@@ -165,7 +167,7 @@ func newCheck() *cobra.Command {
 	command := &cobra.Command{
 		Use: "check NAME TOKEN", Short: "Check whether a token is the lock's current one",
 		Example: "lockd check app/report 34",
-		Long:    "Check whether a token is the lock's current one. The exit code is 0 if it is, and 1 if it is not.",
+		Long:    "Check whether a token is the lock's current one. The exit code is 0 if the token is current, and 1 if it is not.",
 		Args:    takes("NAME", "TOKEN"),
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)

@@ -22,8 +22,8 @@ func newCert() *cobra.Command {
 	group := newGroup("cert", "Create certificate authorities (CAs), and issue and renew certificates",
 		"lockd cert client billing --ca ca",
 		newCertCA(), newCertMember(), newCertClient(), newCertRenew(), newCertTrust())
-	group.Long = `Create certificate authorities (CAs), and issue and renew certificates. These commands only read and write local
-files. For a new cluster, lockd setup does all of it at once.
+	group.Long = `Create certificate authorities (CAs), and issue and renew certificates. These commands only read and
+write local files. For a new cluster, lockd setup creates the CAs and all certificates at once.
 
 To replace the CAs in the directory old while the cluster runs:
 
@@ -32,7 +32,8 @@ To replace the CAs in the directory old while the cluster runs:
   lockd cert renew --ca new --new-key .
   lockd cert trust --ca new .
 
-After each of the last three commands, copy the files to all members and clients, and wait until all use them.`
+After each of the last three commands, copy the files to all members and clients, and wait until all of them use the new
+files.`
 	return group
 }
 
@@ -40,8 +41,8 @@ func newCertCA() *cobra.Command {
 	return &cobra.Command{
 		Use: "ca DIRECTORY", Short: "Create a CA for members and a CA for clients", Args: takes("DIRECTORY"),
 		Example: "lockd cert ca ca",
-		Long: `Create a CA for members and a CA for clients in DIRECTORY. They are valid for ten years. Keep the directory off the
-members and clients: whoever has its keys can act as either. No file is overwritten.`,
+		Long: `Create a CA for members and a CA for clients in DIRECTORY. Both CAs are valid for ten years. Don't copy the
+directory to members or clients: whoever has its keys can impersonate any member or client. No file is overwritten.`,
 		RunE: func(command *cobra.Command, arguments []string) error {
 			authorities, err := pki.NewAuthorities(authorityLifetime)
 			if err != nil {
@@ -56,9 +57,10 @@ func newCertMember() *cobra.Command {
 	command := &cobra.Command{
 		Use: "member DIRECTORY HOST...", Short: "Issue the certificates of a member", Args: takesMany("DIRECTORY", "HOST"),
 		Example: "lockd cert member member-4 10.0.0.4 --ca ca",
-		Long: `Write the certificates and keys of a member to DIRECTORY, with the certificates of both CAs. Give every host name and
-IP address at which members or clients reach it. In access rules, commands on its machine have the identity
-cert:member/HOST, with the first HOST. No file is overwritten.`,
+		Long: `Write the certificates and keys of a member to DIRECTORY, with the certificates of both CAs. Give every host
+name and IP address at which others reach this member. DIRECTORY also gets a client certificate for commands on the
+member's machine. Its identity in access rules is cert:member/HOST, where HOST is the first host that you give. No file
+is overwritten.`,
 	}
 	signing := newSigningFlags(command)
 	command.RunE = func(command *cobra.Command, arguments []string) error {
@@ -84,8 +86,8 @@ func newCertClient() *cobra.Command {
 		Use: "client DIRECTORY", Short: "Issue the certificate of a client", Args: takes("DIRECTORY"),
 		Example: "lockd cert client billing --ca ca",
 		Long: `Write the certificate and key of a client to DIRECTORY, with the CA certificate that verifies the members. The
-certificate is named after the directory: that in teams/billing has the identity cert:billing in access rules. All
-certificates with the same name have the same rights. No file is overwritten. lockd access add also writes the
+certificate is named after the directory: a certificate in teams/billing has the identity cert:billing in access rules.
+All certificates with the same name have the same rights. No file is overwritten. lockd access add also writes the
 client's settings and its rule.`,
 	}
 	signing := newSigningFlags(command)
@@ -130,8 +132,9 @@ func newCertRenew() *cobra.Command {
 	command := &cobra.Command{
 		Use: "renew DIRECTORY...", Short: "Renew the certificates of members and clients", Args: takesMany("DIRECTORY"),
 		Example: "lockd cert renew --ca ca .",
-		Long: `Replace the certificates of all members and clients in or below each DIRECTORY with new ones for the same hosts. The
-keys stay, unless --new-key is given. If a directory does not trust the CAs yet, nothing is changed.`,
+		Long: `Replace the certificates of all members and clients in or below each DIRECTORY with new ones for the same
+hosts. The private keys are kept, unless --new-key is given. If a member or client does not trust the CAs of --ca yet,
+nothing is changed: run lockd cert trust first.`,
 	}
 	signing := newSigningFlags(command)
 	newKey := command.Flags().Bool("new-key", false, "replace the private keys too")
@@ -149,8 +152,9 @@ func newCertTrust() *cobra.Command {
 	command := &cobra.Command{
 		Use: "trust DIRECTORY...", Short: "Set the CAs that members and clients trust", Args: takesMany("DIRECTORY"),
 		Example: "lockd cert trust --ca ca,new-ca .",
-		Long: `Replace the CA certificates of all members and clients in or below each DIRECTORY with those of --ca. If one has a
-certificate that none of these CAs has signed, nothing is changed. lockd help cert shows how to replace the CAs.`,
+		Long: `Replace the CA certificates of all members and clients in or below each DIRECTORY with those of --ca. If a
+member or client has a certificate that none of these CAs has signed, nothing is changed. lockd help cert shows how to
+replace the CAs.`,
 	}
 	sources := command.Flags().StringSlice("ca", nil, "`directories` of the CAs to trust, as old,new; required")
 	command.RunE = func(command *cobra.Command, directories []string) error {

@@ -36,9 +36,9 @@ func newDev() *cobra.Command {
 		Use: "dev", Short: "Run a local cluster of three members, to try lockd", Args: takes(),
 		Example: `lockd dev
 lockd dev --data ./cluster   # keeps locks and tokens across restarts`,
-		Long: `Run a cluster of three members in this process. Only this machine can reach it. The members serve gRPC on the base
-port, the base port + 10 and the base port + 20. Each member listens for the other members on its gRPC port + 1, and
-serves HTTP on its gRPC port + 2. Ctrl-C stops the cluster, and so does closing the terminal.`,
+		Long: `Run a cluster of three members in this process. Only this machine can reach the cluster. The members serve gRPC
+on the base port, the base port + 10 and the base port + 20. Each member listens for the other members on its gRPC port
++ 1, and serves HTTP on its gRPC port + 2. Ctrl-C stops the cluster, and so does closing the terminal.`,
 	}
 	printer, logging := newPrinter(command), newLogging(command, "error")
 	data := command.Flags().String("data", "", "data `directory` (default: a temporary directory, removed on exit)")

@@ -18,9 +18,9 @@ func newInit() *cobra.Command {
 	command := &cobra.Command{
 		Use: "init", Short: "Bootstrap a cluster whose members wait with --await-init", Args: takes(),
 		Example: "lockd init --config lockd-cluster/admin/lockd.yaml",
-		Long: `Bootstrap a cluster whose initial members were started with --await-init, and wait until it has a leader. All of them
-must be running and empty; the command keeps trying for --timeout. If it gives up although all of them were running,
-they may still finish the bootstrap.
+		Long: `Bootstrap a cluster whose initial members were started with --await-init, and wait until it has a leader. All
+initial members must be running, with empty data directories. The command keeps trying for --timeout. If it times out
+while all members are running, they may still finish the bootstrap afterwards.
 
 If the cluster exists already, the command succeeds and changes nothing. It does not recover a cluster that has lost
 its majority: see lockd recover.`,

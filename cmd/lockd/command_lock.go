@@ -26,22 +26,23 @@ lockd lock -n --at-least 30s app/report -- ./report.sh   # a cron job, once
 lockd lock --seats 5 app/encoders -- ./encode.sh         # five at a time`,
 		Long: `Run a command while holding a lock.
 
-lockd renews the lock while the command runs, forwards signals to it, and exits with its exit status. The command
-finds the fencing token in LOCKD_TOKEN, and the lock's name in LOCKD_NAME. Processes that it leaves running are
-terminated before the lock is released. The command is not run by a shell: for pipes or &&, write -- sh -c 'LINE'.
-A duration without a unit is in seconds.
+While the command runs, lockd renews the lock and forwards signals. lockd exits with the command's exit status. The
+command finds the fencing token in LOCKD_TOKEN, and the lock's name in LOCKD_NAME. Processes that the command leaves
+running are terminated before the lock is released. The command is not run by a shell: for pipes or &&, write -- sh -c
+'LINE'. A duration without a unit is in seconds.
 
-For a short job that is scheduled on several machines, use -n with --at-least. Choose a duration that is longer than the
-clock skew between the machines plus twenty seconds, and shorter than the job's interval minus that sum.
+For a short job that is scheduled on several machines, use -n with --at-least. As a margin, take the clock skew between
+the machines plus twenty seconds. --at-least must be longer than this margin, and shorter than the job's interval minus
+the margin.
 
-With --seats, the command finds its seat, from 1, in LOCKD_SEAT. With several names, up to 16, it runs when it has all
-these locks, and LOCKD_TOKENS has their tokens in the order of the arguments. LOCKD_TOKEN and LOCKD_NAME are those of
-the first name.
+With --seats, the command finds its seat number, starting at 1, in LOCKD_SEAT. If you name several locks (up to 16), the
+command starts when all of them are held, and LOCKD_TOKENS lists their tokens in the order of the arguments. LOCKD_TOKEN
+and LOCKD_NAME then refer to the first lock.
 
 If the lock is revoked, or no server can be reached for most of the TTL, the command and its child processes get SIGTERM
-and then SIGKILL before the lease ends, and the exit code is 74. That is not possible while the whole machine is paused,
-or if the command runs as another user: write sudo lockd lock, and not lockd lock -- sudo. Only a resource that checks
-the token is safe in every case.`,
+and then SIGKILL before the lease ends, and the exit code is 74. lockd can't stop the command while the whole machine is
+paused. Nor can it stop a command of another user, so write sudo lockd lock, and not lockd lock -- sudo. Only a resource
+that checks the token is safe in every case.`,
 		Args: func(command *cobra.Command, arguments []string) error {
 			// Without the dashes, lockd would take the command's options for its own.
 			if dash := command.ArgsLenAtDash(); dash < 1 || dash == len(arguments) {

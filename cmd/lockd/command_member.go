@@ -25,11 +25,12 @@ func newMember() *cobra.Command {
 	group.Long = `List and change the members of the cluster. The cluster makes one change at a time, and further changes wait. The
 commands warn before a change after which one more failure would stop the cluster.
 
-To replace a member whose machine is permanently lost, start a new one with an unused --id and with --join. It logs the
-incarnation that lockd member replace needs. A machine that has only lost its data directory can keep its --id.
+To replace a member whose machine is permanently lost, start a new one with an unused --id and with --join. The new
+member logs its incarnation (the random ID of its data directory), which lockd member replace needs. A machine that has
+only lost its data directory can keep its --id.
 
-A member whose address has changed announces the new address from its own entry in --peers. If that member is not
-running, or the other members must use a different address, use lockd member update.`
+If a member's address changes, correct its own entry in its --peers: the member announces that address to the others. If
+that member is not running, or the other members must use a different address, use lockd member update.`
 	return group
 }
 
@@ -160,9 +161,9 @@ func newMemberAdd() *cobra.Command {
 	command := &cobra.Command{
 		Use: "add ID=HOST:PORT", Short: "Add a member as a learner, which becomes a voter when it has caught up", Args: takes("ID=HOST:PORT"),
 		Example: "lockd member add 4=10.0.0.4:7401 --incarnation 8c1f03a2b6d94e57",
-		Long: `Add a member that was started with --join. It receives the log as a learner, and the leader promotes it to a voter when
-it has caught up. HOST:PORT is the address at which it listens for other members. To replace an existing member, use
-lockd member replace.`,
+		Long: `Add a member that was started with --join. The new member first receives the log as a learner, without a vote.
+When it has caught up, the leader promotes it to a voter. HOST:PORT is the address at which the new member listens for
+other members. To replace an existing member, use lockd member replace.`,
 	}
 	incarnation, change := addIncarnationFlag(command), newMemberChange(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {
@@ -196,9 +197,9 @@ func newMemberUpdate() *cobra.Command {
 	command := &cobra.Command{
 		Use: "update ID=HOST:PORT", Short: "Change a member's address", Args: takes("ID=HOST:PORT"),
 		Example: "lockd member update 3=10.0.0.9:7401",
-		Long: `Change the address that the other members try first when they connect to a member. They also try the address in their
-own --peers, and the address that the member announces, which is its own entry in its --peers. You need this command
-only if the announced address does not work for the others, or if the member is not running.`,
+		Long: `Change the address that the other members try first when they connect to a member. The other members also try
+the address in their own --peers, and the address that the member announces: its own entry in its --peers. You need this
+command only if the announced address does not work for the others, or if the member is not running.`,
 	}
 	change := newMemberChange(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {
@@ -255,7 +256,7 @@ func newMemberPromote() *cobra.Command {
 	command := &cobra.Command{
 		Use: "promote ID", Short: "Promote a learner to a voter immediately", Args: takes("ID"),
 		Example: "lockd member promote 4",
-		Long:    "Promote a learner to a voter immediately, even if it is too slow. The cluster may then have to wait for it.",
+		Long:    "Promote a learner to a voter immediately, even if it is too slow. Requests may then be delayed whenever the majority depends on this slow member.",
 	}
 	change := newMemberChange(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {

@@ -15,13 +15,13 @@ func newMemberRemove() *cobra.Command {
 	command := &cobra.Command{
 		Use: "remove ID", Short: "Remove a voter or a learner", Args: takes("ID"),
 		Example: "lockd member remove 3",
-		Long: `Remove a voter or a learner, whether it is running or not. A leader transfers leadership first. Delete the member's data
-directory afterwards: it can't be used again.
+		Long: `Remove a voter or a learner, whether it is running or not. If the member is the leader, it transfers leadership
+first. Delete the member's data directory afterwards: it can't be used again.
 
-With --and-higher the command shrinks a cluster unattended. It is idempotent, and refuses with exit code 75 to remove
-members if the remaining voters would have no spare one.`,
+--and-higher is for scripts that shrink a cluster, and is safe to retry. If the smaller cluster could not survive the
+failure of one more voter, the command removes no member and exits with 75.`,
 	}
-	andHigher := command.Flags().Bool("and-higher", false, "remove all members with this ID or a higher one, if there are any, unless that leaves no spare voter")
+	andHigher := command.Flags().Bool("and-higher", false, "remove all members with this ID or a higher one, if there are any, unless the remaining voters could not survive one more failure")
 	change := newMemberChange(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {
 		id, err := parseNumber("ID", arguments[0])

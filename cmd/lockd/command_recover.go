@@ -21,19 +21,20 @@ import (
 	"lockd/wal"
 )
 
-const newClusterHelp = `All sessions and locks are lost, so clients have to acquire their locks again. The tokens of the new cluster are higher
-than all tokens of the cluster that wrote %[1]s, including those that it granted afterwards. Resources that compare
-tokens therefore refuse its holders. The new tokens begin at a random number, which is drawn at --confirm.
+const newClusterHelp = `All sessions and locks are lost, so clients have to acquire their locks again. The tokens of the
+new cluster are higher than all tokens of the cluster that wrote %[1]s, including any that the old cluster granted
+later. Resources that compare tokens therefore refuse the old cluster's holders. The new tokens begin at a random
+number, which is chosen when you run the command with --confirm.
 
 %[2]s
 
-First stop the other members of the old cluster permanently: if they are a majority, they still serve clients. An old
-holder may consider its lease valid for up to one TTL after that. Set --grant-delay to the longest TTL that clients use,
-or wait that long before you start the new cluster.
+First stop the other members of the old cluster permanently: as long as a majority of them runs, they still serve
+clients. After they have stopped, an old holder may consider its lease valid for up to one TTL. Set --grant-delay to the
+longest TTL that clients use, or wait that long before you start the new cluster.
 
 Without --confirm, the command only prints what will be lost. With --confirm, it creates one subdirectory of --into for
-each member in --members, and prints the commands that put its files into that member's data directory. Never start two
-copies of the same subdirectory.
+each member in --members, and prints the commands that install each subdirectory as its member's data directory. Never
+start two copies of the same subdirectory.
 
 Members find each other through --peers, and through the addresses that the new cluster stores: those given in
 --members, as in 1=10.0.0.1:7401, and those in %[1]s.`
@@ -89,8 +90,8 @@ func newClusterCommand(command *cobra.Command, examine func(path string) (*daemo
 	flags.Var(&s.members, "members", "`members` of the new cluster, as in 1,2,3 or, with addresses, 1=10.0.0.1:7401,2=10.0.0.2:7401; required")
 	commandline.Accumulate(flags, "members", joinMembers)
 	flags.StringVar(&s.into, "into", "", "new or empty `directory`, which gets a subdirectory for each member; required")
-	flags.Uint64Var(&s.above, "above", 0, "also exceed the tokens of the cluster that granted this `token`; needed if the cluster was recovered or restored since this data was written, even from the same backup")
-	flags.StringVar(&s.confirm, "confirm", "", "the `identity` of the cluster or snapshot, which the command prints without this flag")
+	flags.Uint64Var(&s.above, "above", 0, "also make the new tokens higher than all tokens of the cluster that granted this `token`; needed if the cluster was recovered or restored since this data was written, even from the same backup")
+	flags.StringVar(&s.confirm, "confirm", "", "confirm with the `identity` of the cluster or snapshot; run the command without this flag to see the identity")
 	s.grantDelay = addDurationFlag(flags, "grant-delay", 0, "how long the new cluster waits before its first grant; use the longest TTL of any client")
 	printer := newPrinter(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) (err error) {

@@ -51,29 +51,30 @@ func newRevoke() *cobra.Command {
 	command := &cobra.Command{
 		Use: "revoke NAME --reason TEXT", Short: "Take a lock from its holder, safely", Args: takes("NAME"),
 		Example: `lockd revoke app/report --reason "hangs in the upload"`,
-		Long: `Take a lock from its holder, such as a job that is stuck. The holder learns at its next renewal who has revoked the lock
-and why; lockd lock then ends its command. The lock stays unavailable until the holder has stopped and given it back, or
-until the lease that it was promised has run out. Work that ignores the loss of its lock goes on, and only a
-resource that checks tokens is safe from it. The command prints when the
-lock is available at the latest, and does not wait for that.
+		Long: `Take a lock from its holder, such as a job that is stuck. The holder learns at its next renewal who has revoked
+the lock and why; lockd lock then ends its command. The lock stays unavailable until the holder has stopped and given it
+back, or until the holder's current lease has run out. A holder that ignores the revocation keeps working, and only a
+resource that checks tokens is safe from its writes. lockd revoke prints the latest time at which the lock will be
+available, and exits without waiting.
 
-The command looks up the current grant, and revokes only that one. Pass the token that lockd show has printed as --token
-to be sure that it is the grant that you saw: the command is then safe to repeat. With access rules, looking up the grant
-needs the right see; with --token, the right revoke is enough, unless you add --seat or --all.
+The command looks up the current grant, and revokes only that one. To be sure that you revoke the grant that you saw in
+lockd show, pass its token as --token. The command is then safe to retry. With access rules, the lookup needs the "see"
+right. With --token, the "revoke" right is enough, unless you add --seat or --all.
 
-If the grant of --token has already ended, the exit code is 0. --now also works on a grant that was revoked before. The
-command gives user@host as the name of the one who revokes.
+If the grant of --token has already ended, the exit code is 0. You can also use --now on a grant that is already revoked
+and still waits for its holder. The revocation is recorded under your user@host.
 
-If a semaphore or a shared lock has several holders, choose one with --place or --seat, or take --all. The holders of a
-shared lock have one token, so --token needs --place or --all there. --all leaves waiters and later holders alone.
-If you choose none, the exit code is 64.
+If a semaphore or a shared lock has several holders, choose one with --place or --seat, or revoke them all with --all.
+Without one of these flags, the exit code is 64. The holders of a shared lock all have the same token, so for such a
+lock --token needs --place or --all too. --all does not affect waiters or later holders.
 
-A Go client or a lockd lock from before 0.3.0 loses its whole session. The command warns if that has other locks.
+If the holder is a Go client or a lockd lock older than 0.3.0, the revocation ends its whole session. The command warns
+if that session holds other locks.
 
 All members of the cluster must run 0.3.0 or later.`,
 	}
 	printer, servers, flags := newPrinter(command), newServerFlags(command), command.Flags()
-	reason := flags.String("reason", "", "`text` that tells the holder and the history why; required")
+	reason := flags.String("reason", "", "`text` that explains the revocation, shown to the holder and in lockd history; required")
 	now := flags.Bool("now", false, "pass the lock on at once, although the holder may still work; safe only if resources check tokens")
 	which := newHolderFlags(command)
 	command.RunE = func(command *cobra.Command, arguments []string) error {

@@ -26,7 +26,7 @@ type sessionRow struct {
 
 func newSessions() *cobra.Command {
 	command := &cobra.Command{Use: "sessions", Short: "List sessions, or close them", Args: refuseUnknownCommand}
-	command.Long = "List sessions, or close them. A caller that may not see all names gets only the sessions of its own identity."
+	command.Long = "List sessions, or close them. If the access rules don't let you see all lock names, only the sessions of your own identity are listed."
 	command.AddCommand(newSessionsClose())
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(*cobra.Command, []string) error {
@@ -45,9 +45,10 @@ func newSessionsClose() *cobra.Command {
 	command := &cobra.Command{
 		Use: "close SESSION...", Short: "Close sessions, and release their locks",
 		Example: "lockd sessions close 984424332343285",
-		Long: `Close sessions, by the IDs that lockd sessions and lockd show print. Their locks go to the next waiters immediately.
-A client notices this only at its next renewal, within a third of the TTL, and may keep working until then; lockd
-revoke avoids that. The exit code is 65 if a session no longer exists. The other sessions are still closed.`,
+		Long: `Close sessions, by the IDs that lockd sessions and lockd show print. Their locks go to the next waiters
+immediately. A client notices this only at its next renewal, within a third of the TTL, and may keep working until then.
+To let the holder stop first, use lockd revoke. If one of the sessions no longer exists, the command closes the rest and
+exits with 65.`,
 		Args: func(command *cobra.Command, arguments []string) error {
 			return takes("SESSION")(command, arguments[:min(1, len(arguments))])
 		},

@@ -34,15 +34,15 @@ func newSetup() *cobra.Command {
 		Long: `Write the configuration and certificates of a new cluster, and print the commands that start it. Give the host name
 or IP address of each member, usually three or five.
 
-It writes a directory for each member, one for an administrator (admin), one for an example application (app), and
-one with the keys of the certificate authorities (CAs). All connections use TLS. Clients need a certificate, and may do
-only what the members' access.yaml allows. The command contacts no machine, and overwrites no file.`,
+The command writes a directory for each member, one for an administrator (admin), one for an example application (app),
+and one with the keys of the certificate authorities (CAs). All connections use TLS. Clients need a certificate, and may
+do only what the members' access.yaml allows. The command contacts no machine, and overwrites no file.`,
 	}
 	flags, days := command.Flags(), addDaysFlag(command)
 	into := flags.String("into", clusterName, "`directory` to write to")
-	base := flags.Uint16("base-port", devBasePort, "gRPC `port` of each member; the next two are for the other members and for HTTP")
+	base := flags.Uint16("base-port", devBasePort, "gRPC `port` of each member; this port + 1 is for traffic between members, and this port + 2 for HTTP")
 	extra := addAddressListFlag(flags, "extra-hosts", nil, "further `hosts` for every member's certificate, such as that of a load balancer")
-	awaitInit := flags.Bool("await-init", false, "make empty members wait for lockd init, so that lost or misplaced data never restarts the tokens; recommended")
+	awaitInit := flags.Bool("await-init", false, "make members with empty data directories wait for lockd init, so that tokens never restart at 1 because data was lost or misplaced; recommended")
 	command.RunE = func(command *cobra.Command, arguments []string) (err error) {
 		plan := clusterPlan{directory: *into, basePort: int(*base), lifetime: days.lifetime(), awaitInit: *awaitInit}
 		if plan.hosts, err = parseHosts(arguments); err != nil {

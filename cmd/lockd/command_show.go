@@ -77,11 +77,11 @@ func newShow() *cobra.Command {
 	command := &cobra.Command{
 		Use: "show NAME", Short: "Show a lock's holder and its queue", Args: takes("NAME"),
 		Example: "lockd show app/report",
-		Long: `Show a lock's holder, its token, since when it has the lock, and the time left until its session expires. The waiters
-follow in order, each with how long it has waited. For a semaphore or a shared lock the command lists all holders, each
-with the place by which lockd revoke and lockd release name it.
+		Long: `Show a lock's holder, its token, since when it has the lock, and the time left until its session expires. The
+waiters are listed next, in queue order and with their waiting times. For a semaphore or a shared lock the command lists
+all holders, each with its place: the queue number that lockd revoke and lockd release take as --place.
 
-If the lock was revoked, the command shows by whom and why, and the time left until the lock passes on at the latest.
+If the lock was revoked, the command shows by whom and why, and the maximum time until the next waiter can get the lock.
 
 A lock that is kept for its minimum time (lockd lock --at-least) has no holder. The command then shows its last holder,
 and how much of the minimum time is left.`,

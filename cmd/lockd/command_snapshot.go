@@ -27,9 +27,10 @@ func newSnapshotSave() *cobra.Command {
 	command := &cobra.Command{
 		Use: "save FILE", Short: "Write a snapshot to a file", Args: takes("FILE"),
 		Example: "lockd snapshot save lockd.snapshot",
-		Long: `Write a consistent snapshot to FILE. If the cluster is permanently lost, lockd snapshot restore bootstraps a new one
-from the snapshot, with higher tokens than this cluster's. Sessions and locks are not restored: clients have to acquire
-their locks again. Save a new snapshot after each recovery or restore, because an earlier one does not know its tokens.
+		Long: `Write a consistent snapshot to FILE. If the cluster is permanently lost, lockd snapshot restore bootstraps a
+new one from the snapshot, with higher tokens than this cluster's. Sessions and locks are not restored: clients have to
+acquire their locks again. Save a new snapshot after each recovery or restore, because an older snapshot has no record
+of the new cluster's token range.
 
 FILE is written atomically and fsynced, and replaces an existing file. It may also be a device or a named pipe. If FILE
 is -, the snapshot goes to standard output, and the summary to standard error.`,

@@ -112,22 +112,23 @@ func newStatus() *cobra.Command {
 		Use: "status", Short: "Show the leader, and the state of each server", Args: takes(),
 		Example: `lockd status --config lockd-cluster/admin/lockd.yaml
 lockd status --await-spare 5m   # before you stop a member`,
-		Long: `Show the leader, and the state of each server at --endpoints. The other members follow, as the leader sees them.
-Warnings name members that can't be reached or might not start again, damaged logs, slow disks and links, mixed releases,
-and what is left of the grant delay after a recovery. A line says whether the servers have access rules and enforce them.
-Warnings follow if the rules of any members differ or look mistyped, if keys can't be fetched, and if an identity is near
-its quota or has to renew its certificate.
+		Long: `Show the leader, and the state of each server at --endpoints. The remaining members are listed next, as the
+leader sees them. Warnings report members that can't be reached or might not start again, damaged logs, slow disks and
+links, mixed releases, and the time left of --grant-delay after a recovery. A line says whether the servers have access
+rules and enforce them. Further warnings appear if the rules differ between members or seem to have a typo, if JWT keys
+can't be fetched, and if an identity is near its quota or has to renew its certificate.
 
 LAG is the number of log entries that a member lacks, DISK is the typical time to write and fsync a record, and LINKS is
 the typical round-trip time to each other member. The exit code is 69 if no leader is known, and 77 if the servers deny the
 request.
 
-Before you stop a member, use --await-spare. If a leader is known, the exit code is then 0 only if one more voter
-may fail, and 75 otherwise. A voter that has lost its data, or can't serve every client, counts as failed. To repair such
-a member, restart it without this check, as the runbook says.`,
+Before you stop a member, use --await-spare. If a leader is known, the exit code is then 0 only if the cluster can
+survive the failure of one more voter (it has a spare voter), and 75 otherwise. A voter that has lost its data, or can't
+serve every client, counts as failed. To repair such a member, restart it without this check, as docs/runbook.md
+describes.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
-	wait := addDurationFlag(command.Flags(), "await-spare", 0, "wait this long for a spare voter, and fail if there is none; 0s looks once")
+	wait := addDurationFlag(command.Flags(), "await-spare", 0, "wait up to this long until the cluster can survive the failure of one more voter, and fail otherwise; 0s checks once")
 	check := newSpareCheck(command.Flags())
 	command.RunE = func(*cobra.Command, []string) error {
 		found, err := servers.awaitSpare(time.Duration(*wait), check)
@@ -271,8 +272,9 @@ func newTransferLeader() *cobra.Command {
 		Use: "transfer-leader [ID]", Short: "Transfer leadership to another member", Args: takes("[ID]"),
 		Long: `Transfer leadership to the member ID, or else to the member with the most complete log, and print the new leader.
 
-A member that does not answer the leader is refused. Writes pause during a transfer, so the command does not repeat one
-that has failed, and the leader lets failed transfers take at most a fifth of the time.`,
+The transfer is refused if the target does not answer the leader. Writes pause during a transfer, so the command does
+not retry a failed transfer. After a failure the leader also delays further transfers, so that failed ones take at most
+a fifth of its time.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {

@@ -24,8 +24,8 @@ type spareCheck struct {
 func newSpareCheck(flags *pflag.FlagSet) *spareCheck {
 	c := &spareCheck{}
 	flags.Uint64Var(&c.rolloutFrom, "rollout-from", 0,
-		"with --await-spare: count only the voters up to this `ID`, and need no spare one if the highest is down; voters that can't serve count too")
-	flags.Var(&c.steady, "spare-for", "with --await-spare: the spare voter must last this long")
+		"with --await-spare: check a rolling restart from this `ID` downwards. Higher IDs are ignored, voters that run but can't serve count as healthy, and no spare voter is needed if the highest voter is already down")
+	flags.Var(&c.steady, "spare-for", "with --await-spare: succeed only when the cluster has had a spare voter for this long without a break")
 	return c
 }
 

@@ -23,15 +23,15 @@ type topCommand struct {
 
 func newTop() *cobra.Command {
 	command := &cobra.Command{
-		Use: "top [PREFIX]", Short: "Show the locks that cost their callers the most time", Args: takes("[PREFIX]"),
+		Use: "top [PREFIX]", Short: "Show the locks for which callers wait longest", Args: takes("[PREFIX]"),
 		Example: `lockd top app/
 lockd top --depth 2 --for 1m --output json`,
-		Long: `Show the locks whose names begin with PREFIX, ordered by the time that callers have waited for them, and then by the
-time held. The figures add up from the start of the command. Waits and holds count in full, also those that began earlier
-or are still running.
+		Long: `Show the locks whose names begin with PREFIX, ordered by the time that callers have waited for them, and then
+by the time held. The figures are totals since the command started. They include waits and holds that are still running,
+and the full length of any that were already running at the start.
 
 On a terminal the table is redrawn every second, until the command is interrupted. With --for, with --output json or
-without a terminal, it is printed once. --timeout applies only until the present state has been read.`,
+without a terminal, it is printed once. --timeout limits only the initial read of the locks' state.`,
 	}
 	flags := command.Flags()
 	top := topCommand{

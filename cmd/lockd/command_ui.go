@@ -19,11 +19,11 @@ func newUI() *cobra.Command {
 	command := &cobra.Command{
 		Use: "ui", Short: "Serve the web page on this machine, with this client's credentials", Args: takes(),
 		Example: "lockd ui --config lockd-cluster/admin/lockd.yaml",
-		Long: `Serve the web page on 127.0.0.1, and print its address. The page shows and does what this client may, so the browser
-needs no certificate. The command runs until it is interrupted.
+		Long: `Serve the web page on 127.0.0.1, and print its address. The page reaches the cluster with this command's
+credentials and rights, so the browser needs no certificate. The command runs until it is interrupted.
 
-The address contains a random secret, without which other users of this machine get nothing. Paste it into the
-browser; on a command line, they could read it.`,
+The address contains a random secret, which keeps other users of this machine out of the page. Paste the address into
+the browser. Don't pass it as a command-line argument, because other users can read those.`,
 	}
 	servers := newServerFlags(command)
 	port := command.Flags().Uint16("port", 0, "`port` to listen on (default: a free one)")

@@ -57,13 +57,13 @@ func newWatch() *cobra.Command {
 		Long: `Print the holders and waiters of the locks whose names begin with PREFIX, and then every grant, release, expiry,
 revocation and change of a queue, until the command is interrupted.
 
-If a server fails, the command goes on at the next one, and no event is missed or printed twice. If it falls too far
-behind, it says so and prints the present state again. --timeout applies only until the first answer. Later it warns after
-ten seconds without a server. If its reader exits, as head does, it ends within about three seconds; on Windows, at its
-next line.
+If a server fails, the command switches to another server, and no event is missed or printed twice. If the command falls
+too far behind the events, it says so and prints the current state again. --timeout applies only until the first answer.
+After that, the command prints a warning if no server answers for ten seconds. If you pipe the output into a program
+that exits, such as head, the command exits within about three seconds (on Windows, when it next prints a line).
 
-With --output json each line is one event, including a mark of progress after three seconds of silence. To go on where
-an earlier command has stopped, pass the cursor of its last line as --from.`,
+With --output json each line is one event, and a progress event is printed after three seconds without any other. To
+resume where an earlier lockd watch stopped, pass the cursor field of its last line as --from.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	from := command.Flags().String("from", "", "begin after the event with this `cursor`, instead of with the present state")

@@ -36,11 +36,11 @@ var exitCodes = []commandline.ExitCode{
 		"lock --conflict-exit-code changes this code), the token is not the lock's current one (check), " +
 		"or the rules do not give the right (access test)."},
 	{Code: exitUsage, Meaning: "A flag, variable, configuration key or argument is invalid. " +
-		"For access test also: the rules file can't be used. " +
-		"For recover and snapshot restore also: --confirm is missing, and nothing was done."},
+		"access test also exits with 64 if the rules file can't be used. " +
+		"recover and snapshot restore also exit with 64, and change nothing, if --confirm is missing."},
 	{Code: exitRefused, Meaning: "The servers refused the request: the token is not the holder's, the session has expired " +
 		"or was closed, the lock was revoked (renew, acquire), nobody holds it (revoke), " +
-		"one of several locks was taken away before the command began (lock), or the request needs a cluster version that is not in force."},
+		"one of several locks was taken away before the command began (lock), or the request needs a newer cluster version than the current one."},
 	{Code: exitUnavailable, Meaning: "No server or no leader was found within --timeout, or the answer was lost. In the latter case the " +
 		"request may have taken effect."},
 	{Code: exitSystem, Meaning: "An error on this machine, such as a port or a data directory that is in use, " +

@@ -26,7 +26,7 @@ type memoryFlag int64
 func addMemoryFlag(flags *pflag.FlagSet) *memoryFlag {
 	value := new(memoryFlag)
 	flags.Var(value, "memory", "memory that this process may use, as in 512MiB or 2GB; new sessions and locks are refused "+
-		"before it runs out (default: the minimum of RAM, the cgroup's limit, resource limits and GOMEMLIMIT)")
+		"before the memory runs out (default: the minimum of RAM, the cgroup's limit, resource limits and GOMEMLIMIT)")
 	return value
 }
 
