@@ -3,9 +3,11 @@ package certificates
 import (
 	"bytes"
 	"crypto/tls"
+	"crypto/x509"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -82,6 +84,21 @@ func TestNewFilesAreInForceWithinTenSeconds(t *testing.T) {
 		require.Same(r, r.Current(), now)
 		require.Contains(r, r.log.String(), `msg="certificate renewed" setting=--peer-cert file=`+r.directory+`/cert.pem subject="CN=second" expires=2000-12-31T`)
 		require.WithinDuration(r, time.Now().Add(year), r.Uses()[0].Expires, time.Minute)
+	})
+}
+
+func TestAByteOrderMarkHidesNoCertificate(t *testing.T) {
+	renew(t, time.Hour, func(r *renewing) {
+		mark, other := []byte("\ufeff"), fixture.NewAuthority(r, "other")
+		certificate, key := r.authority.Issue(r, "marked", time.Hour)
+		r.write("cert.pem", slices.Concat(mark, certificate))
+		r.write("key.pem", slices.Concat(mark, key))
+		r.write("ca.pem", slices.Concat(mark, r.authority.PEM, mark, other.PEM))
+		r.open()
+		require.Equal(r, "marked", r.shown())
+		both := x509.NewCertPool()
+		both.AppendCertsFromPEM(slices.Concat(r.authority.PEM, other.PEM))
+		require.True(r, both.Equal(r.Current().RootCAs))
 	})
 }
 

@@ -56,7 +56,7 @@ func (s *source) read() ([][]byte, []fingerprint, error) {
 	texts, prints := make([][]byte, len(s.paths)), make([]fingerprint, len(s.paths))
 	var errs []error
 	for i, path := range s.paths {
-		text, err := safefile.Read(path, MaxFileMiB)
+		text, err := safefile.ReadPEM(path, MaxFileMiB)
 		if err != nil {
 			errs = append(errs, err)
 			text = []byte(err.Error())

@@ -120,6 +120,17 @@ func TestRenewalKeepsTheHostsAndReplacesKeysOnlyOnRequest(t *testing.T) {
 	}
 }
 
+func TestFilesWithAByteOrderMarkAreRenewed(t *testing.T) {
+	a := newAuthorities(t, year)
+	directory, files := t.TempDir(), Files{}
+	require.NoError(t, files.AddMember(directory, a, hosts, year))
+	for path, content := range files {
+		files[path] = append([]byte("\ufeff"), content...)
+	}
+	require.NoError(t, files.Create())
+	require.NoError(t, Files{}.AddRenewed(directory, Renewal{By: a, Lifetime: year}))
+}
+
 func TestRenewalRefusesAKeyOfAnotherCertificate(t *testing.T) {
 	a := newAuthorities(t, year)
 	directory := newMember(t, a)

@@ -14,11 +14,11 @@ import (
 const maxFileMiB = 1
 
 func readPair(stem string) (tls.Certificate, error) {
-	certificate, err := safefile.Read(stem+certificateExtension, maxFileMiB)
+	certificate, err := safefile.ReadPEM(stem+certificateExtension, maxFileMiB)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := safefile.Read(stem+keyExtension, maxFileMiB)
+	key, err := safefile.ReadPEM(stem+keyExtension, maxFileMiB)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
@@ -31,7 +31,7 @@ func readPair(stem string) (tls.Certificate, error) {
 
 // readCertificates returns the certificates in a file, of which there is at least one.
 func readCertificates(path string) (all []*x509.Certificate, err error) {
-	text, err := safefile.Read(path, maxFileMiB)
+	text, err := safefile.ReadPEM(path, maxFileMiB)
 	if err != nil {
 		return nil, err
 	}

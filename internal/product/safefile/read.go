@@ -1,6 +1,7 @@
 package safefile
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"io/fs"
@@ -26,6 +27,13 @@ func Read(path string, limitMiB int) ([]byte, error) {
 		return nil, tooLarge(path, limitMiB)
 	}
 	return content, nil
+}
+
+// ReadPEM is Read for certificates and keys. It removes byte order marks, which OpenSSL skips, and which would hide the
+// next block from package pem. A bundle that was concatenated from several files may have several marks.
+func ReadPEM(path string, limitMiB int) ([]byte, error) {
+	content, err := Read(path, limitMiB)
+	return bytes.ReplaceAll(content, []byte("\ufeff"), nil), err
 }
 
 func tooLarge(path string, limitMiB int) error {
