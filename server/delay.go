@@ -72,16 +72,16 @@ func (d Delay) String() string {
 
 // Explain says what a slow disk or link means, and what to do about it.
 func (d Delay) Explain(s *raft.Status) string {
-	const useFasterDisk = "Use a faster disk, or one that nothing else writes to"
+	const fasterDisk = "a faster disk, or one that nothing else writes to"
 	switch severity := d.Severity(s); {
 	case severity == TooLong && d.Peer == 0:
-		return fmt.Sprintf("slow %v, too long for elections. %s, or start all members with --election-timeout %v",
-			d, useFasterDisk, sufficientTimeout(s))
+		return fmt.Sprintf("slow %v, too long for elections. Use %s, or start all members with --election-timeout %v",
+			d, fasterDisk, sufficientTimeout(s))
 	case severity == TooLong:
 		return fmt.Sprintf("slow %v, too long for elections. Start all members with --election-timeout %v",
 			d, sufficientTimeout(s))
-	case d.Peer == 0:
-		return fmt.Sprintf("slow %v, which delays locks. %s", d, useFasterDisk)
+	case d.Peer == 0: // the first few records after a start are often slower than the later ones
+		return fmt.Sprintf("slow %v, which delays locks. If it stays slow while locks are granted, use %s", d, fasterDisk)
 	}
 	return fmt.Sprintf("slow %v, which may delay locks. No setting needs to change", d)
 }

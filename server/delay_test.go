@@ -28,11 +28,11 @@ func TestSeverityAndExplanationOfDelays(t *testing.T) {
 	}{
 		"near members with good disks": {status: fixed(2*ms, ms)},
 		"a slow disk": {fixed(SlowThreshold, ms), [3]Severity{Slow},
-			"slow disk of member 1: a record takes 20ms, which delays locks. Use a faster disk, or one that nothing else writes to"},
+			"slow disk of member 1: a record takes 20ms, which delays locks. If it stays slow while locks are granted, use a faster disk, or one that nothing else writes to"},
 		"a far member": {followed(2*ms, 400*ms, 1200*ms, 1208*ms), [3]Severity{2: Slow},
 			"slow link between members 1 and 3: a round trip takes 400ms, which may delay locks. No setting needs to change"},
 		"a disk that elections wait for": {followed(200*ms, ms, 300*ms, 803*ms), [3]Severity{Slow},
-			"slow disk of member 1: a record takes 200ms, which delays locks. Use a faster disk, or one that nothing else writes to"},
+			"slow disk of member 1: a record takes 200ms, which delays locks. If it stays slow while locks are granted, use a faster disk, or one that nothing else writes to"},
 		"too slow a disk for a fixed timeout": {fixed(200*ms, ms), [3]Severity{TooLong},
 			"slow disk of member 1: a record takes 200ms, too long for elections. Use a faster disk, or one that nothing else writes to, " +
 				"or start all members with --election-timeout 900ms"},

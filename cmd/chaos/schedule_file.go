@@ -67,7 +67,7 @@ func compareBuilds(written, this campaign.Build) string {
 	case written == campaign.Build{} || written == this && this.Exact():
 		return ""
 	case written == this:
-		return fmt.Sprintf("was written with %v: it is not known whether this binary has the same sources", written)
+		return fmt.Sprintf("was written with %v: if you have edited the code since then, the run may differ", written)
 	}
 	return fmt.Sprintf("was written with %v, and this is %v: the run may differ", written, this)
 }

@@ -43,11 +43,11 @@ Members find each other through --peers, and through the addresses that the new 
 // and a backup can't.
 const (
 	aboveForBackup = `If the cluster was recovered or restored since this backup was taken, add --above with the highest token that you
-know of. Otherwise the new tokens may be lower than those that your resources have seen. An earlier restore of this
-same backup counts, and so does a bootstrap with --above.`
+know of. Otherwise the new tokens may be lower than those that your resources have seen. You also need --above if this
+same backup was restored before, or if a cluster was bootstrapped with --above since.`
 	aboveForDirectory = `If the cluster was recovered or restored since this directory was last used, add --above with the highest token that
-you know of. Otherwise the new tokens may be lower than those that your resources have seen. A recovery from a copy of
-this directory counts, and so does a bootstrap with --above.`
+you know of. Otherwise the new tokens may be lower than those that your resources have seen. You also need --above if a
+copy of this directory was recovered before, or if a cluster was bootstrapped with --above since.`
 	aboveGiven = `If the cluster was recovered or restored since the token in --above was granted, give --above the highest token that
 you know of. Otherwise the new tokens may be lower than those that your resources have seen.`
 )

@@ -156,7 +156,7 @@ func TestASavedSnapshotIsRestored(t *testing.T) {
 	require.Greater(t, third.Above, max(first.Above, second.Above))
 
 	require.Greater(t, first.Above, about.TokenFloor, "so the preview of a second restore promises nothing about the first")
-	require.Contains(t, about.TokenWarning, "An earlier restore of this same backup counts")
+	require.Contains(t, about.TokenWarning, "You also need --above if this same backup was restored before")
 	raised := readTold(t, restore("fourth", "--above", strconv.FormatUint(uint64(first.Above), 10)))
 	require.Greater(t, raised.TokenFloor, max(first.Above, second.Above))
 	require.LessOrEqual(t, raised.TokenFloor, third.Above)
@@ -187,7 +187,7 @@ func TestRecoveryPrintsWhatWillBeLost(t *testing.T) {
 		"/var/lib/lockd is the data of member 3 of the cluster c1, and can be read up to entry 1042.", "Not all of it can be read: a.segment is damaged (entries from 1043 on).",
 		"It was recovered before, as the cluster c0.", "WILL BE LOST: 12 sessions, 4 held locks, 7 waiters, and everything", "The highest token in this data is 311", "--above",
 		"No address is known of the members 1, 4.", "--members 1=HOST:PORT", "wait for the longest TTL", "known here is 90s",
-		"drawn at --confirm", "only if no cluster has granted a token above 18014398509481984.", "A recovery from a copy",
+		"drawn at --confirm", "only if no cluster has granted a token above 18014398509481984.", "copy of this directory was recovered before",
 	} {
 		require.Contains(t, out.String(), said)
 	}

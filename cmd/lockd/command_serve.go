@@ -18,6 +18,7 @@ import (
 	"lockd/daemon"
 	"lockd/internal/product/certificates"
 	"lockd/internal/product/commandline"
+	"lockd/internal/product/formation"
 	"lockd/internal/product/processors"
 	"lockd/lockfsm"
 	"lockd/raft"
@@ -58,23 +59,23 @@ lockd serve --id 1 --peers 1=127.0.0.1:7401 --data ./data`,
 lockd setup writes these settings, and the certificates, for a new cluster.
 
 To add a member to a running cluster, start it with --join, an unused --id, an empty --data, and --peers with its own
-entry added. It logs the lockd member add command that adds it. To replace a member, see lockd help member.
+entry added. It logs the arguments for lockd member add. To replace a member, see lockd help member.
 
 A new cluster begins with token 1. If resources have seen tokens of an earlier cluster, bootstrap all members with the
-same --above, so that the new tokens are higher than the old ones. In a cluster that was bootstrapped without it,
---above makes the member exit with 64, or wait if it has --join.
+same --above, so that the new tokens are higher than the old ones. If you give --above to a member of a cluster that was
+bootstrapped without it, the member exits with 64, or keeps waiting if it has --join.
 
 Without TLS files, a member listens only on loopback addresses, unless --insecure is given.
 
 Certificates, keys, CA certificates and access rules are reloaded when their files change, and immediately on SIGHUP,
-without dropping connections. All other settings are read only at startup. SIGHUP never stops a member, so closing its
-terminal does not either. A new certificate that has lost an advertised host or a needed key usage is used only after a
-restart, or once the old one has expired.
+without dropping connections. All other settings are read only at startup. SIGHUP never stops a member, so the member
+keeps running if you close its terminal. If a new certificate lacks an advertised host or a needed key usage that the
+old one has, the member keeps the old certificate until that expires or the member restarts.
 
---check reads the settings and the files that they name, changes nothing, and exits with the code that a start would
-have. It also exits with 71 for a certificate that is not valid now, and warns of one that other members or clients may
-refuse. It prints "ok" only if it has no warning. Run it as the member's user. It works beside the running member, so a
-port or a data directory that is in use is no error.
+--check reads the settings and the files that they name, changes nothing, and exits with the code that a real start
+would give. It also exits with 71 if a certificate is expired or not yet valid, and warns if other members or clients
+may refuse a certificate. It prints "ok" only if it has no warning. Run it as the member's user. You can run it while
+the member is running: a port or a data directory that is in use is not an error.
 
 On SIGTERM or SIGINT the member transfers leadership and exits. A second signal makes it exit immediately.`,
 	}
@@ -104,8 +105,8 @@ func newServeFlags(command *cobra.Command) *serveFlags {
 	flags := command.Flags()
 	s := &serveFlags{logging: newLogging(command, "info")}
 	s.logEvents = commandline.AddChoice(flags, "log-events", "abnormal",
-		"which events of locks to log, at the level info; abnormal are revocations, expired grants and forced releases", "abnormal", "all")
-	flags.BoolVar(&s.check, "check", false, "check the settings and the files that they name, and exit; only on the command line")
+		"which lock events to log, at the level info; the events called abnormal are revocations, expired grants and forced releases", "abnormal", "all")
+	flags.BoolVar(&s.check, "check", false, "check the settings and the files that they name, and exit; can't be set by a variable or in --config")
 	flags.IntVar(&s.checkPID, "check-pid", 0, "--check with the arguments of this process, for lockd.service")
 	flags.Lookup("check-pid").Hidden = true
 	flags.Var(&s.id, "id", "this member's `ID` in --peers; required")
@@ -113,8 +114,8 @@ func newServeFlags(command *cobra.Command) *serveFlags {
 	flags.StringVar(&s.peers, "peers", "", "all members, including this one, as `ID=HOST:PORT,...`; required")
 	commandline.Accumulate(flags, "peers", joinMembers)
 	flags.BoolVar(&s.join, "join", false, "join a running cluster instead of bootstrapping a new one, if --data is empty")
-	flags.BoolVar(&s.awaitInit, "await-init", false, "if all members are empty, wait for lockd init instead of bootstrapping a cluster")
-	flags.BoolVar(&s.autoJoin, "auto-join", false, "if --data is empty and the cluster exists, ask to be admitted, in place of a silent member with this ID if there is one; set it on all members")
+	flags.BoolVar(&s.awaitInit, "await-init", false, "if all members have empty data directories, wait for lockd init instead of bootstrapping a cluster")
+	flags.BoolVar(&s.autoJoin, "auto-join", false, "if --data is empty and the cluster exists, join it automatically, replacing an unresponsive member that has the same ID; set this flag on all members")
 	s.above = addAboveFlag(flags)
 	flags.StringVar(&s.listen, "listen", "127.0.0.1:7400", "`address` at which to serve clients over gRPC")
 	flags.StringVar(&s.peerListen, "peer-listen", "", "`address` at which to listen for other members (default: this member's entry in --peers)")
@@ -128,11 +129,11 @@ func newServeFlags(command *cobra.Command) *serveFlags {
 	flags.StringVar(&s.peerFiles.Authorities, "peer-ca", "", "`file` with the CA certificates that verify other members")
 	flags.StringVar(&s.clientFiles.Certificate, "client-cert", "", "`file` with the server certificate to present to clients, over gRPC and HTTP")
 	flags.StringVar(&s.clientFiles.Key, "client-key", "", "`file` with the private key of --client-cert")
-	flags.StringVar(&s.clientFiles.Authorities, "client-ca", "", "`file` with the CA certificates that verify clients; all requests except health checks then need a client certificate, or with --access-rules a credential")
-	flags.StringVar(&s.accessRules, "access-rules", "", "`file` that says who may do what; without it, whoever may connect may do everything")
+	flags.StringVar(&s.clientFiles.Authorities, "client-ca", "", "`file` with the CA certificates that verify clients; all requests except health checks then need a client certificate (with --access-rules, a secret or JWT also works)")
+	flags.StringVar(&s.accessRules, "access-rules", "", "`file` with the access rules; without it, every client that can connect has all rights")
 	flags.BoolVar(&s.publicMetrics, "public-metrics", false, "with --client-ca: serve /metrics without a client certificate, too")
 	flags.BoolVar(&s.identityMetrics, "identity-metrics", false,
-		"name up to 100 identities in /metrics; every client certificate can read them there, and with --public-metrics or without --client-ca, everybody")
+		"show the names and usage of up to 100 identities in /metrics; any client with a certificate can read them, and so can everybody else with --public-metrics or without --client-ca")
 	flags.BoolVar(&s.insecure, "insecure", false, "allow non-loopback addresses without TLS; anyone who can connect can then acquire and release all locks")
 	s.electionTimeout = addDurationFlag(flags, "election-timeout", 300*time.Millisecond,
 		"how long a follower waits for the leader before it starts an election; must be the same on all members. The default adapts to slow links and disks, unless --heartbeat is given")
@@ -145,7 +146,7 @@ func newServeFlags(command *cobra.Command) *serveFlags {
 
 func addHTTPHostsFlag(command *cobra.Command) *[]string {
 	return addAddressListFlag(command.Flags(), "http-hosts", nil,
-		"host `names` to accept when HTTP is served on a loopback address without TLS; other names that contain a dot are refused")
+		"host `names` that requests may use when HTTP is served on a loopback address without TLS; requests for other names that contain a dot are refused")
 }
 
 func (s *serveFlags) serve(config daemon.Config) error {
@@ -159,8 +160,8 @@ func (s *serveFlags) serve(config daemon.Config) error {
 		return explainStart(&startError{err}, "that flag")
 	}
 	if config.Join && !node.Formed() {
-		config.Logger.Info("this node waits to be added to a cluster", "by",
-			fmt.Sprintf("lockd member add %d=%s --incarnation %016x", config.Member, config.Members[config.Member], node.Incarnation()))
+		config.Logger.Info("this member waits to join a cluster: "+formation.HowToAdmit, "arguments",
+			fmt.Sprintf("%d=%s --incarnation %016x", config.Member, config.Members[config.Member], node.Incarnation()))
 	}
 	if s.clientTLS != nil { // a member that listens at a name advertises the IP address that it has bound
 		s.clientTLS.Require(hostsOf(cmp.Or(s.advertise, node.ClientAddress()), cmp.Or(s.advertiseHTTP, node.HTTPAddress())))

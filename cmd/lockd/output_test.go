@@ -136,6 +136,15 @@ func TestTheStatusTellsOfSlowDisksAndLinks(t *testing.T) {
 		`"disk":"0.004200s","links":[{"member":"2","round_trip":"0.400000s"},{"member":"3","round_trip":"0.000830s"},{"member":"4"}],"election_timeout":"0.300000s","access":"none"}`)
 }
 
+func TestAFarMemberIsNoWarning(t *testing.T) {
+	leader := inspected(1, raft.Leader, 5)
+	leader.answer.Node.ElectionTimeout = time.Second
+	leader.answer.Node.Links = []raft.LinkStatus{{Member: 2, RoundTrip: 80 * time.Millisecond}}
+	status := summarize([]string{"a:1"}, []inspection{leader})
+	require.Len(t, status.Slow, 1)
+	require.NotRegexp(t, "slow link", status.Warnings)
+}
+
 func TestALeaderOfAnEarlierTermIsNotBelieved(t *testing.T) {
 	status := summarize([]string{"a:1", "b:1"}, []inspection{inspected(1, raft.Leader, 4), inspected(2, raft.Follower, 5)})
 	require.Zero(t, status.Leader)

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
 	"os"
@@ -74,9 +75,18 @@ func (n *nextStart) check(node *daemon.Daemon) error {
 	if err == nil {
 		n.reported = nil
 	} else if n.runs == needed {
-		n.reported = fmt.Errorf("fix this before a restart: %s", n.publicText(err))
+		n.reported = fmt.Errorf("%s: %s", remedyFor(err), n.publicText(err))
 	}
 	return n.reported
+}
+
+// remedyFor knows that the package's unit makes all files in /etc/lockd readable before each start and reload.
+func remedyFor(err error) string {
+	file, is := errors.AsType[*fs.PathError](err)
+	if is && errors.Is(file, fs.ErrPermission) && strings.HasPrefix(file.Path, "/etc/lockd/") {
+		return "make this file readable to the member, as the package does at systemctl reload lockd"
+	}
+	return "fix this before a restart"
 }
 
 // find returns the first fault, and the number of runs after which it counts.

@@ -83,6 +83,15 @@ func TestAMemberWarnsOfItsNextStartWithoutQuotingSecrets(t *testing.T) {
 	}
 }
 
+func TestPermissionsThatThePackageRepairsNeedOnlyAReload(t *testing.T) {
+	unreadable := func(path string, cause error) string {
+		return remedyFor(usageError("configuration: %w", &os.PathError{Op: "open", Path: path, Err: cause}))
+	}
+	require.Contains(t, unreadable("/etc/lockd/member.key", unix.EACCES), "systemctl reload lockd")
+	require.Equal(t, "fix this before a restart", unreadable("/etc/lockd/member.key", unix.ENOENT))
+	require.Equal(t, "fix this before a restart", unreadable("/etc/ssl/member.key", unix.EACCES))
+}
+
 func TestAMemberWarnsIfItsClientsWouldLoseTLS(t *testing.T) {
 	m := newMemberFiles(t)
 	m.set("client-cert: $CONFIG_DIR/cert.pem", "client-key: $CONFIG_DIR/key.pem")

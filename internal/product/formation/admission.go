@@ -168,9 +168,8 @@ func (f *Formation) checkClusterToJoin(hello wire.Hello) error {
 		err = fmt.Errorf("member %d waits to join a cluster, and member %d does not belong to one yet",
 			self, hello.From)
 	case !found:
-		err = fmt.Errorf("member %d waits to be added to the cluster %v, and member %d does not know of it yet. To "+
-			"add it, run lockd member add %s",
-			self, wal.ClusterID(hello.Cluster), hello.From, f.asNewMember())
+		err = fmt.Errorf("member %d waits to be added to the cluster %v, and member %d does not know of it yet: %s %s",
+			self, wal.ClusterID(hello.Cluster), hello.From, HowToAdmit, f.asNewMember())
 	case m.Incarnation != f.identity.Incarnation:
 		err = fmt.Errorf("the cluster %v knows member %d by another data directory: this one has the incarnation "+
 			"%016x, and the cluster expects %016x. Run lockd member replace %d %s",
@@ -185,6 +184,9 @@ func (f *Formation) checkClusterToJoin(hello wire.Hello) error {
 	f.decide(Target{Cluster: wal.ClusterID(hello.Cluster)})
 	return nil
 }
+
+// HowToAdmit names both commands, because a new member can't know whether it is meant to replace another one.
+const HowToAdmit = "run lockd member replace OLD if it replaces the member OLD, or else lockd member add, with the arguments"
 
 // asNewMember returns the arguments that name this node in lockd member add and lockd member replace.
 func (f *Formation) asNewMember() string {

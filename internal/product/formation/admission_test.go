@@ -94,7 +94,8 @@ func TestTheErrorOfAWipedMemberNamesItsDirectory(t *testing.T) {
 
 // When a node that waits to join is refused, the error contains the command to type, with the node's own numbers.
 func TestANodeThatWaitsNamesTheNextCommand(t *testing.T) {
-	const command = "lockd member add 3=c:7401 --incarnation 0000000000000063"
+	const command = "lockd member replace OLD if it replaces the member OLD, or else lockd member add, with the arguments " +
+		"3=c:7401 --incarnation 0000000000000063"
 	a, _, _ := formedTrio(t)
 	waits := New(wal.Identity{Member: 3, Incarnation: 99}, raft.Membership{}, Config{Supports: lockfsm.Newest, PeerAddress: "c:7401"})
 	require.ErrorContains(t, waits.Pending(), command)
@@ -102,7 +103,7 @@ func TestANodeThatWaitsNamesTheNextCommand(t *testing.T) {
 	two := a.membership
 	two.Members = two.Members[:2]
 	a.setMembership(two, 9, true, two.All())
-	require.ErrorContains(t, waits.Admit(a.Hello(3)), "does not know of it yet. To add it, run "+command)
+	require.ErrorContains(t, waits.Admit(a.Hello(3)), "does not know of it yet: run "+command)
 }
 
 // A member is told of its removal only when that is certain: by a committed membership that is later than the one it

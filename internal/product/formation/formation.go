@@ -134,7 +134,7 @@ func (f *Formation) Pending() error {
 		return errors.New("the cluster is not formed: " + f.obstacle)
 	}
 	if len(f.config.Initial) == 0 {
-		return errors.New("this node waits to be added to a cluster: lockd member add " + f.asNewMember())
+		return fmt.Errorf("this member waits to join a cluster: %s %s", HowToAdmit, f.asNewMember())
 	}
 	if len(f.chosen.Members) == 0 || f.heldBack {
 		if missing := f.unheard(); len(missing) > 0 {

@@ -16,7 +16,11 @@ type reportedDelay struct {
 
 // Slow describes the slow disks and links, the worst first: each once, though both ends report a link. A
 // member's own report of its disk comes first; the reports of others are used for members that were not asked.
-func (s Statuses) Slow() (lines []string) {
+func (s Statuses) Slow() []string { return s.slow(true) }
+
+// slow includes links that are slow but short enough for elections only on request. Such links deserve no warning,
+// because the members may be far apart on purpose.
+func (s Statuses) slow(withFarMembers bool) (lines []string) {
 	var reported []reportedDelay
 	for i := range s {
 		by := &s[i].Node
@@ -35,7 +39,8 @@ func (s Statuses) Slow() (lines []string) {
 	known := map[server.Delay]bool{}
 	for _, d := range reported {
 		of := server.Delay{Member: d.Member, Peer: d.Peer}
-		if d.Severity(d.by) != server.Normal && !known[of] {
+		severity := d.Severity(d.by)
+		if !known[of] && (severity == server.TooLong || severity == server.Slow && (d.Peer == 0 || withFarMembers)) {
 			lines = append(lines, d.Explain(d.by))
 		}
 		known[of] = true
