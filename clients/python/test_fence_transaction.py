@@ -166,6 +166,7 @@ class PostgreSQL(AnyServer):
     variable, library, vendor = "LOCKD_TEST_POSTGRES", "psycopg", "postgresql"
     user, database = "postgres", "postgres"
     hurry = "SET lock_timeout = 1"
+    own_id, kill = "SELECT pg_backend_pid()", "SELECT pg_terminate_backend({}, 60000)"
     keeps_snapshot = False
 
     def connect(self, autocommit):
@@ -178,6 +179,7 @@ class MariaDB(AnyServer):
     variable, library, vendor = "LOCKD_TEST_MARIADB", "pymysql", "mysql"
     user, database = "root", "test"
     hurry = "SET innodb_lock_wait_timeout = 0"
+    own_id, kill = "SELECT CONNECTION_ID()", "KILL {}"
     keeps_snapshot = True
 
     def connect(self, autocommit, **options):
@@ -285,6 +287,26 @@ class Session:
             session.commit()
 
 
+class ServerSession(Session):
+    def test_only_the_first_lost_connection_of_a_pool_fails(self):
+        self.assert_one_failure_after_a_restart(self.sqlalchemy.create_engine(self.url, future=True))
+
+    def assert_one_failure_after_a_restart(self, engine):
+        with engine.connect() as a, engine.connect() as b, engine.connect() as c:
+            pooled = [connection.exec_driver_sql(self.own_id).scalar() for connection in (a, b, c)]
+        for number in pooled:
+            self.query(self.kill.format(number))
+        errors = []
+        for _ in pooled:
+            try:
+                with engine.begin() as connection:
+                    fence.raise_mark(connection, "a", 34)
+            except engine.dialect.dbapi.Error as error:
+                errors.append(error)
+        engine.dispose()
+        self.assertEqual(len(errors), 1, errors)
+
+
 class Connection(Session):
     @contextlib.contextmanager
     def transaction(self, autocommit):
@@ -297,7 +319,7 @@ class Connection(Session):
             self.assertRaisesRegex(RuntimeError, "outside a transaction", fence.raise_mark, connection, "a", 34)
 
 
-class AsyncSession(Session):
+class AsyncSession(ServerSession):
     def setUp(self):
         library("sqlalchemy.dialects." + self.dialect.replace("+", "."))
         library(self.dialect.partition("+")[2])
@@ -315,6 +337,10 @@ class AsyncSession(Session):
                 await engine.dispose()
 
         return asyncio.run(main())
+
+    def test_only_the_first_lost_connection_of_a_pool_fails(self):
+        engine = library("sqlalchemy.ext.asyncio").create_async_engine(self.url).sync_engine
+        asyncio.run(self.sqlalchemy.util.greenlet_spawn(self.assert_one_failure_after_a_restart, engine))
 
 
 class Psycopg(Plain, PostgreSQL, unittest.TestCase):
@@ -392,11 +418,11 @@ class DjangoOnSQLite(Django, SQLite, unittest.TestCase):
     pass
 
 
-class SessionOnPostgreSQL(Session, PostgreSQL, unittest.TestCase):
+class SessionOnPostgreSQL(ServerSession, PostgreSQL, unittest.TestCase):
     dialect = "postgresql+psycopg2"
 
 
-class SessionOnMariaDB(Session, MariaDB, unittest.TestCase):
+class SessionOnMariaDB(ServerSession, MariaDB, unittest.TestCase):
     dialect = "mysql+pymysql"
 
 

@@ -18,7 +18,8 @@ def raise_mark(connection: Any, resource: object, token: int, *, marks: Column |
 
     `connection` is one that SQLGuard takes, Django's, or a Session or Connection of SQLAlchemy. `resource` is the name
     of the mark in the table `fence` or, with `marks`, the key of its row. Read only after the call, and on MySQL and
-    MariaDB with FOR UPDATE. A rollback to an earlier savepoint undoes the call.
+    MariaDB with FOR UPDATE. Commit the transaction even if it only reads: a rollback undoes the call, and so does a
+    rollback to an earlier savepoint.
 
     Raises RuntimeError outside a transaction, and Stale if the mark is higher than `token`. Any failure in a
     transaction closes the connection, so that the transaction can't commit even if the error is swallowed.
@@ -28,8 +29,8 @@ def raise_mark(connection: Any, resource: object, token: int, *, marks: Column |
         if not transaction.driver.commits_each_statement():
             _raise(Marks(transaction.driver, marks), resource, token)
             return
-    except BaseException:
-        transaction.abort()
+    except BaseException as error:
+        transaction.abort(error)
         raise
     raise RuntimeError(_NO_TRANSACTION + "begin one, or turn autocommit off")
 
@@ -45,13 +46,14 @@ def _raise(marks: Marks, resource: object, token: int) -> None:
 class _Transaction(NamedTuple):
     driver: Driver
     closers: list[Callable[[], object]]  # they end the connection, and tell its framework
+    report: Callable[[BaseException], object] = lambda _: None  # tells the framework of an error that it has not seen
 
-    def abort(self) -> None:
+    def abort(self, error: BaseException) -> None:
         # Nothing less will do. After a rollback, the caller's later statements would commit without a guard. A failed
         # statement fails the transaction only in PostgreSQL, and only until a rollback to a savepoint.
-        for close in self.closers:
+        for step in (lambda: self.report(error), *self.closers):
             with contextlib.suppress(Exception):  # the connection is closed already
-                close()
+                step()
 
 
 def _transaction_of(connection: Any) -> _Transaction:
@@ -83,4 +85,11 @@ def _of_sqlalchemy(connection: Any) -> _Transaction:
         raise RuntimeError(_NO_TRANSACTION + "call it in `with connection.begin()`")
     inner, dialect = connection.connection.dbapi_connection, connection.dialect
     driver = adapted_driver_for(inner, dialect) if dialect.is_async else driver_for(inner)
-    return _Transaction(driver, [connection.invalidate])
+
+    def report(error: BaseException) -> None:
+        # SQLAlchemy discards its whole pool when one of its own statements finds the connection lost. Otherwise each
+        # pooled connection would fail one caller after a restart of the database.
+        if dialect.is_disconnect(error, inner, None):
+            connection.exec_driver_sql("SELECT 1")
+
+    return _Transaction(driver, [connection.invalidate], report)
