@@ -162,10 +162,12 @@ def test_a_wrong_observer_raises_at_once(observer):
 
 
 def example(library):
-    """Runs the README's example for the library, and returns its client."""
+    """Runs the README's example for the library without a usable environment, and then asks for its client."""
     readme, variables = pathlib.Path(__file__).with_name("README.md").read_text(), {}
-    exec(re.search(f"```py\n(from {library} .*?)```", readme, re.DOTALL)[1], variables)  # noqa: S102
-    return variables["client"]
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("LOCKD_URLS", "ftp://at-import")
+        exec(re.search(f"```py\n([^`]*from {library} .*?)```", readme, re.DOTALL)[1], variables)  # noqa: S102
+    return variables["locks"]()
 
 
 def test_the_example_for_prometheus(member):

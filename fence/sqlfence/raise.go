@@ -12,7 +12,8 @@ var errNoTransaction = errors.New("sqlfence: RaiseMark protects nothing outside 
 
 // RaiseMark raises the mark of resource to token in a transaction that the caller owns, or returns a
 // [fence.StaleError]. The mark stays locked until tx ends. Commit before you release the lock. The arguments are those
-// of [Guard.Tx], and the guard needs neither DB nor Isolation.
+// of [Guard.Tx], and the guard needs neither DB nor Isolation. Commit tx even if it only reads: a rollback undoes the
+// mark, so an earlier holder could still overwrite what you have read.
 //
 // If RaiseMark fails, for whatever reason, it rolls tx back: later statements and Commit return [sql.ErrTxDone]. After
 // a serialization failure, a deadlock or a busy database, the caller may begin again.

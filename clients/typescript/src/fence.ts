@@ -46,6 +46,7 @@ const FENCE: Column = { table: "fence", key: "name", mark: "token" };
 /**
  * Raises the mark of `resource` to `token` in the open transaction of `connection`, or throws `Stale`. The mark stays
  * locked until the transaction ends. Read after this call, with `FOR UPDATE` on MySQL, and commit before you release.
+ * Commit even if you only read: a rollback undoes the mark, so an earlier holder could overwrite what you have read.
  *
  * Any failure in a transaction closes the connection, so that nothing of it can be committed. Roll back and release it
  * as usual, and its pool opens another.

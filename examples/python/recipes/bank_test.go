@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/exec"
 	"strings"
@@ -19,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/fixture"
+	"lockd/internal/harness/testbed"
 )
 
 const patience = 10 * time.Minute
@@ -54,8 +56,9 @@ func (s *server) execute(t *testing.T, source string, statements ...string) *sql
 	return database
 }
 
-// A depositor runs its recipe once for each line of input, and answers "deposited", "stale" or "rolled back". If the
-// line names a moment, it prints "reached" there, and waits for another line.
+// A depositor makes one deposit for each line of input. It prints "stale", "lost" or "failed" for each attempt that
+// fails, and "deposited" at the end. If the line names a moment, the depositor prints "reached" there, and waits for
+// another line. At "repeat" it runs its last job again, and at "create" it creates the table fence from its model.
 type depositor struct {
 	*fixture.Child
 	input io.Writer
@@ -75,21 +78,50 @@ var accounts atomic.Int32 // the banks share a cluster, so their locks need diff
 func openBank(t *testing.T, r recipe, arguments []string, lockd string) *bank {
 	s, account := r.server, fmt.Sprint(accounts.Add(1))
 	address, name := s.Address(t), "bank"+account
-	s.execute(t, s.Source(address), "CREATE DATABASE "+name)
+	setUp := []string{"CREATE DATABASE " + name}
+	if s == postgres {
+		setUp = append(setUp, strings.NewReplacer("app", s.user, "shop", name).Replace(block(t, preparation, "ALTER ROLE")))
+	}
+	s.execute(t, s.Source(address), setUp...)
 	b := &bank{t: t, server: s}
 	b.database = s.execute(t, fmt.Sprintf(s.source, address, name),
-		"CREATE TABLE fence (name VARCHAR(255) PRIMARY KEY, token BIGINT NOT NULL)",
+		"CREATE TABLE deposit (id VARCHAR(36) PRIMARY KEY)",
 		"CREATE TABLE account (id INT PRIMARY KEY, balance BIGINT NOT NULL)",
 		"INSERT INTO account VALUES ("+account+", 0)")
 	url := fmt.Sprintf("%s://%s@%s/%s", strings.TrimSuffix(s.scheme+"+"+r.driver, "+"), s.user, address, name)
 	for range 3 {
 		command := exec.Command(arguments[0], append(arguments[1:], account)...)
 		command.Env = environment("LOCKD_URLS="+lockd, "DATABASE_URL="+url)
+		if r.isForNode() {
+			command.Env = append(command.Env, "REDIS_URL="+startRedis(t)) // so that the test chooses who runs a job
+		}
 		input, err := command.StdinPipe()
 		require.NoError(t, err)
 		b.depositors = append(b.depositors, depositor{fixture.StartChild(t, command, patience), input})
 	}
+	b.createFence(r)
 	return b
+}
+
+func startRedis(t *testing.T) (url string) {
+	free, err := testbed.FreeAddresses(1)
+	require.NoError(t, err)
+	host, port, err := net.SplitHostPort(free[0])
+	require.NoError(t, err)
+	command := exec.Command("redis-server", "--bind", host, "--port", port, "--save", "", "--dir", t.TempDir())
+	fixture.StartChild(t, command, patience).After("Ready to accept connections")
+	return "redis://" + free[0]
+}
+
+func (b *bank) createFence(r recipe) {
+	if r.isForNode() {
+		require.NoError(b.t, b.execute("CREATE TABLE fence (name VARCHAR(255) PRIMARY KEY, token BIGINT NOT NULL)"))
+		return
+	}
+	b.tell(b.depositors[0], "create")
+	require.Equal(b.t, "created", b.depositors[0].Line())
+	require.NoError(b.t, b.execute("INSERT INTO fence VALUES ('highest', 9223372036854775807)"))
+	require.Error(b.t, b.execute("INSERT INTO fence VALUES ('none', NULL)"))
 }
 
 func environment(variables ...string) []string {
@@ -109,13 +141,28 @@ func (b *bank) depositUpTo(total int) {
 	}
 }
 
-// stopHolder stops a holder at a moment until its successor has committed or waits for a row. Either shows that the
-// lock has passed on. It returns the outcome of the holder.
-func (b *bank) stopHolder(moment string) string {
-	holder, successor := b.depositors[0], b.depositors[1]
-	b.tell(holder, moment)
-	require.Equal(b.t, "reached", holder.Line())
+// stop lets the first depositor run up to a moment, and stops its process there.
+func (b *bank) stop(moment string) (holder, successor depositor) {
+	holder, successor = b.depositors[0], b.depositors[1]
+	b.runTo(holder, moment)
 	holder.Send(syscall.SIGSTOP)
+	return holder, successor
+}
+
+func (b *bank) runTo(d depositor, moment string) {
+	b.tell(d, moment)
+	require.Equal(b.t, "reached", d.Line(), "%s", &d.Errors)
+}
+
+func (b *bank) resume(holder depositor) {
+	holder.Send(syscall.SIGCONT)
+	b.tell(holder, "")
+}
+
+// pause stops a holder until its successor has committed or waits for a row. Either shows that the lock has passed on.
+// It returns the holder's failures.
+func (b *bank) pause(moment string) []string {
+	holder, successor := b.stop(moment)
 	before := b.balance()
 	b.tell(successor, "")
 	for tick, deadline := time.Tick(200*time.Millisecond), time.Now().Add(time.Minute); ; {
@@ -124,10 +171,40 @@ func (b *bank) stopHolder(moment string) string {
 			break
 		}
 	}
-	holder.Send(syscall.SIGCONT)
-	b.tell(holder, "")
+	b.resume(holder)
 	b.outcome(successor)
 	return b.outcome(holder)
+}
+
+// pauseUntilTimeout stops a holder before its commit until the database has ended its transaction.
+func (b *bank) pauseUntilTimeout() {
+	holder, successor := b.stop("commit")
+	b.tell(successor, "")
+	b.outcome(successor)
+	b.resume(holder)
+	require.NotEmpty(b.t, b.outcome(holder))
+}
+
+// wakeDuringTheNextWork lets a paused holder write after its successor has read, and before that one has written.
+func (b *bank) wakeDuringTheNextWork() {
+	holder, successor := b.stop("work")
+	b.runTo(successor, "work")
+	b.resume(holder)
+	first := holder.Line()
+	b.tell(successor, "")
+	b.outcome(successor)
+	if first == "deposited" {
+		b.deposited++
+	} else {
+		b.outcome(holder)
+	}
+}
+
+// repeatJob runs a finished job again, as a queue does that has missed its acknowledgement.
+func (b *bank) repeatJob() {
+	b.tell(b.depositors[0], "repeat")
+	b.outcome(b.depositors[0])
+	b.deposited--
 }
 
 func (b *bank) tell(d depositor, line string) {
@@ -135,12 +212,19 @@ func (b *bank) tell(d depositor, line string) {
 	require.NoError(b.t, err, "%s", &d.Errors)
 }
 
-func (b *bank) outcome(d depositor) string {
-	outcome := d.Line()
-	if outcome == "deposited" {
-		b.deposited++
+// outcome waits until a deposit has succeeded, and returns why its earlier attempts have failed.
+func (b *bank) outcome(d depositor) (failures []string) {
+	for line := d.Line(); line != "deposited"; line = d.Line() {
+		failures = append(failures, line)
+		require.Less(b.t, len(failures), 10, "%s", &d.Errors)
 	}
-	return outcome
+	b.deposited++
+	return failures
+}
+
+func (b *bank) execute(statement string) error {
+	_, err := b.database.Exec(statement)
+	return err
 }
 
 func (b *bank) balance() int { return b.number("SELECT balance FROM account") }

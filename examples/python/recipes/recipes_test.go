@@ -2,8 +2,8 @@
 
 // Package recipes_test runs the recipes of docs/use/transactions.md with their frameworks, and stops their holders.
 //
-// RECIPES_PYTHON names an interpreter with the frameworks, and RECIPES_NODE_MODULES a directory with pg and lockd.
-// .ci/run transactions sets both.
+// RECIPES_PYTHON names an interpreter with the frameworks, and RECIPES_NODE_MODULES a directory with the packages
+// for Node. .ci/run transactions sets both.
 package recipes_test
 
 import (
@@ -23,28 +23,36 @@ import (
 
 const deposits = 1000
 
+// The headings of the page.
+const (
+	preparation    = "Prepare the database"
+	celery         = "Celery with Django"
+	bullMQ         = "BullMQ with pg"
+	sqlAlchemy     = "SQLAlchemy"
+	anyORM         = "Any ORM on PostgreSQL"
+	atomicRequests = "Django with ATOMIC_REQUESTS"
+)
+
 type recipe struct {
 	heading string
 	server  *server
 	driver  string // of Python; empty for Node
 }
 
+func (r recipe) isForNode() bool { return r.driver == "" }
+
 var recipes = []recipe{
-	{"Django", postgres, "psycopg2"},
-	{"Django", mysql, "pymysql"},
-	{"Django with ATOMIC_REQUESTS", postgres, "psycopg2"},
-	{"Django with ATOMIC_REQUESTS", mysql, "pymysql"},
-	{"SQLAlchemy", postgres, "psycopg2"},
-	{"SQLAlchemy", mysql, "pymysql"},
-	{"SQLAlchemy with asyncio", postgres, "asyncpg"},
-	{"SQLAlchemy with asyncio", mysql, "aiomysql"},
-	{"Node with pg", postgres, ""},
+	{celery, postgres, "psycopg2"},
+	{celery, mysql, "pymysql"},
+	{bullMQ, postgres, ""},
+	{sqlAlchemy, postgres, "psycopg2"},
+	{sqlAlchemy, mysql, "pymysql"},
+	{anyORM, postgres, ""},
+	{atomicRequests, postgres, "psycopg2"},
+	{atomicRequests, mysql, "pymysql"},
 }
 
-var (
-	guardCall = regexp.MustCompile(`(?m)^ .*(raise_mark|raiseMark).*\n`)
-	forUpdate = regexp.MustCompile(`\.select_for_update\(\)|, with_for_update=True`)
-)
+var guardCall = regexp.MustCompile(`(?m)^ .*(raise_mark|raiseMark|RAISE_MARK).*\n`)
 
 func TestMain(m *testing.M) {
 	defer fixture.StopDatabases()
@@ -61,45 +69,97 @@ func TestRecipes(t *testing.T) {
 			})
 		}
 		printed := r.code(t)
-		plainRead := forUpdate.ReplaceAllString(printed, "") // FOR UPDATE would hide a guard that locks nothing
-		run("as printed", printed, losesNone)
-		run("unguarded", guardCall.ReplaceAllString(plainRead, ""), losesSome)
+		plainRead := strings.ReplaceAll(printed, ".select_for_update()", "") // which would hide a guard that locks nothing
+		run("as printed", printed, r.isExact)
+		run("unguarded", guardCall.ReplaceAllString(plainRead, ""), func(t *testing.T, b *bank) {
+			b.pause("commit")
+			require.Less(t, b.balance(), b.deposited)
+		})
 		if r.server == postgres && plainRead != printed {
-			run("plain read", plainRead, losesNone)
+			run("plain read", plainRead, r.isExact)
+		}
+		if r.server == postgres && r.heading == sqlAlchemy {
+			run("read rolled back", strings.Replace(printed, "Session.begin()", "Session()", 1), func(t *testing.T, b *bank) {
+				b.wakeDuringTheNextWork()
+				require.Less(t, b.balance(), b.deposited)
+			})
+			run("Lost escapes", strings.Replace(printed, "if not committed:", "if True:", 1), func(t *testing.T, b *bank) {
+				b.pause("release")
+				require.Greater(t, b.balance(), b.deposited)
+			})
 		}
 	}
 }
 
-func losesNone(t *testing.T, b *bank) {
-	require.Equal(t, "stale", b.stopHolder("call"))
-	require.Zero(t, lostDeposits(t, b))
-}
-
-func losesSome(t *testing.T, b *bank) { require.Positive(t, lostDeposits(t, b)) }
-
-func lostDeposits(t *testing.T, b *bank) int {
+// isExact checks that no deposit is lost or doubled, wherever a holder is paused.
+func (r recipe) isExact(t *testing.T, b *bank) {
+	check := func(after string) { require.Equal(t, b.deposited, b.balance(), "after %s", after) }
+	require.Contains(t, b.pause("call"), "stale")
 	for i, moment := range []string{"read", "write", "commit"} {
-		b.stopHolder(moment)
+		b.pause(moment)
 		b.depositUpTo(deposits * (i + 1) / 3)
+		check("a pause before the " + moment)
 	}
-	lost := deposits - b.balance()
-	t.Logf("%s: %d of %d deposits are lost", t.Name(), lost, deposits)
-	return lost
+	if r.server == postgres {
+		b.pauseUntilTimeout()
+		check("the database's timeout")
+	}
+	if r.heading != atomicRequests { // which has one transaction, and releases before it commits
+		require.Contains(t, b.pause("work"), "stale")
+		require.NotContains(t, b.pause("release"), "lost")
+		b.wakeDuringTheNextWork()
+		check("pauses outside the transactions")
+	}
+	if r.heading == celery || r.isForNode() {
+		b.repeatJob()
+		check("a job that ran twice")
+	}
+	t.Logf("%s: %d deposits, and none is lost or doubled", t.Name(), b.deposited)
 }
 
-// code returns the first block of code below the recipe's heading.
-func (r recipe) code(t *testing.T) string {
+// block returns the first block of code in a section of the page that contains text.
+func block(t *testing.T, heading, text string) string {
 	page, err := os.ReadFile("../../../docs/use/transactions.md")
 	require.NoError(t, err)
-	match := regexp.MustCompile("(?s)\n## " + r.heading + "\n.*?```\\w+\n(.*?)```").FindSubmatch(page)
-	require.NotNil(t, match, r.heading)
-	return string(match[1])
+	_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	for _, match := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(section, -1) {
+		if strings.Contains(match[1], text) {
+			return match[1]
+		}
+	}
+	t.Fatalf("%q has no code with %q", heading, text)
+	return ""
 }
+
+// code returns the recipe, with what the page says to put beside it.
+func (r recipe) code(t *testing.T) string {
+	switch r.heading {
+	case bullMQ:
+		return block(t, bullMQ, "")
+	case anyORM:
+		job := strings.ReplaceAll(block(t, bullMQ, ""), "await guarded(", "await throughSequelize(")
+		job = regexp.MustCompile(`(?s)async function guarded.*?\n}\n`).ReplaceAllLiteralString(job, block(t, anyORM, "guarded"))
+		return fmt.Sprintf(sequelize, block(t, anyORM, "INSERT")) + job
+	case sqlAlchemy:
+		return block(t, preparation, "sqlalchemy") + block(t, sqlAlchemy, "")
+	}
+	return block(t, preparation, "django") + block(t, r.heading, "")
+}
+
+// sequelize sends the statements of the job for BullMQ through Sequelize.
+const sequelize = `import { Sequelize } from "sequelize";
+const sequelize = new Sequelize(process.env.DATABASE_URL, { logging: false });
+const RAISE_MARK = %q;
+const throughSequelize = (name, token, statements) => guarded(name, token, (transaction) => statements({
+  query: async (sql, bind) => (await sequelize.query(sql, { bind, transaction, type: "RAW" }))[1],
+}));
+`
 
 // command returns the command of a depositor that runs code, or skips the test.
 func (r recipe) command(t *testing.T, code string) []string {
 	directory := t.TempDir()
-	if r.driver == "" {
+	if r.isForNode() {
 		modules := os.Getenv("RECIPES_NODE_MODULES")
 		skipUnless(t, modules != "", "RECIPES_NODE_MODULES is not set")
 		require.NoError(t, os.Symlink(modules, filepath.Join(directory, "node_modules")))
