@@ -14,11 +14,11 @@ func TestTheRotationRunsTheCommandsOfTheManual(t *testing.T) {
 	_, section, _ := strings.Cut(string(page), "\n## Replace the CAs\n")
 	want := "lockd " + rotationStart + "\n"
 	for _, step := range rotationSteps {
-		want += "lockd " + step + " .\n"
+		want += "lockd " + step + " . && distribute\n"
 	}
 	var commands strings.Builder
-	for line := range strings.Lines(fenced(section, "sh")) {
-		if command, _, _ := strings.Cut(line, "#"); strings.HasPrefix(command, "lockd ") {
+	for line := range strings.Lines(fenced(section, "console")) {
+		if command, _, _ := strings.Cut(strings.TrimPrefix(line, "$ "), "#"); strings.HasPrefix(command, "lockd ") {
 			commands.WriteString(strings.TrimSpace(command) + "\n")
 		}
 	}

@@ -21,61 +21,89 @@ import (
 
 type operatorPage struct {
 	name string // below docs
-	// replace has pairs of a text in the page's commands and what is typed instead, such as an identifier that the
-	// reader copies from earlier output, and "$(incarnation 4)".
+	// replace has pairs of a text in the page and what the reader types or sees instead, such as an identifier that is
+	// copied from earlier output, and "$(incarnation 4)".
 	replace []string
 	release string // the commit whose lockd the members run until apt install; empty: this tree
 }
 
+// withMember4 adapts a page to a cluster in which member 4 has replaced member 3.
+var withMember4 = []string{"1 2 3", "1 2 4", "3=10.0.0.3", "4=10.0.0.4", "member-3", "member-4"}
+
+// lifeOfACluster runs on one cluster, so that no page leaves anything behind that breaks a later one.
+var lifeOfACluster = []operatorPage{
+	{name: "operate/deploy.md", replace: []string{"$ lockd init\n", "$ lockd init --timeout 1m\n"}},
+	{name: "operate/members.md", replace: []string{
+		"--incarnation 8c1f03a2b6d94e57", "--incarnation $(incarnation 4)",
+		"--incarnation 5be20d7741a9c86f", "--incarnation $(incarnation 2)",
+	}},
+	{name: "operate/certificates.md", replace: withMember4},
+	{name: "operate/recovery.md", replace: withMember4},
+}
+
+// operatorPages each have a new cluster.
 var operatorPages = []operatorPage{
 	{name: "guarantees.md"},
 	{name: "operate/access.md"},
 	{name: "operate/security.md"},
-	{name: "operate/certificates.md"},
-	{name: "operate/deploy.md"},
-	{name: "operate/members.md", replace: []string{"8c1f03a2b6d94e57", "$(incarnation 4)", "5be20d7741a9c86f", "$(incarnation 2)"}},
 	{name: "operate/monitoring.md"},
 	{name: "operate/proxies.md"},
 	{name: "operate/sizing.md"},
 	{name: "operate/status.md"},
-	{name: "operate/upgrade.md", release: "7dba1b7c"}, // 0.4.0
-	{name: "operate/web-page.md", replace: []string{"lockd ui", "first-line lockd ui"}},
+	{name: "operate/upgrade.md", release: "782b2cc1"}, // 0.5.0
+	{name: "operate/web-page.md", replace: []string{"$ lockd ui", "$ first-line lockd ui"}},
 	{name: "operate/disks.md"},
-	{name: "operate/recovery.md"},
 	{name: "runbook.md", replace: []string{"5be20d7741a9c86f", "$(incarnation 3)"}},
 }
 
 // TestOperate types the console blocks of each page into one shell, and compares the output as [matches] does. To add
 // a page, list it above. A failure prints the real output with the manual's addresses and paths:
 //
-//	go test -run TestOperate/members.md .
+//	go test -run TestOperate/status.md .
 //
 // The shell is in a directory with lockd-cluster, and LOCKD_CONFIG names admin. Members run on 10.0.0.1 to 10.0.0.3,
-// and the machines 10.0.0.4 and 10.0.0.5 are empty. Each machine has its own /etc/lockd, /var/lib/lockd and /root;
-// without ssh, a command sees those of 10.0.0.1. All other paths are real, so use relative ones.
+// and the machines 10.0.0.4 and 10.0.0.5 are empty. Each machine has its own /etc/lockd, /etc/fstab, /var/lib/lockd and
+// /root; without ssh, a command sees those of 10.0.0.1. All other paths are real, so use relative ones.
 //
-// testdata/machines has stand-ins for apt, ssh, scp, systemctl and journalctl, and commands for what the reader doesn't
-// type. Put those into a comment, which must succeed:
+// testdata/machines has stand-ins for apt, chown, journalctl, mount, scp, ssh and systemctl, and commands for what the
+// reader doesn't type. Put those into a comment, which must succeed:
 //
 //	<!-- test: crash 3; await 'no other voter' -->
 func TestOperate(t *testing.T) {
 	for _, page := range operatorPages {
 		t.Run(filepath.Base(page.name), func(t *testing.T) {
-			steps := stepsOf(untypedBlock.ReplaceAllString(readPage(t, "docs/"+page.name), ""))
-			steps = append([]step{{command: "deploy || exit; export LOCKD_CONFIG=$PWD/lockd-cluster/admin/lockd.yaml"}}, steps...)
 			m := newMachines(t)
 			if page.release != "" {
 				m.install(t, page.release)
 			}
-			for i, s := range steps {
-				steps[i].command = m.localize(strings.NewReplacer(page.replace...).Replace(s.command))
-				if strings.TrimSpace(s.prints) == "…" { // which an error would match too
-					steps[i].command += " || exit"
-				}
-			}
-			compare(t, steps, m.asInManual(typeIn(t, steps, m.root+"/operator", m.environment())))
+			deploy := step{command: "deploy || exit; export LOCKD_CONFIG=$PWD/lockd-cluster/admin/lockd.yaml"}
+			m.follow(t, append([]step{deploy}, page.steps(t)...))
 		})
 	}
+}
+
+// TestTheLifeOfACluster is like TestOperate, but begins with empty machines.
+func TestTheLifeOfACluster(t *testing.T) {
+	var steps []step
+	for _, page := range lifeOfACluster {
+		steps = append(steps, page.steps(t)...)
+	}
+	newMachines(t).follow(t, steps)
+}
+
+func (p operatorPage) steps(t *testing.T) []step {
+	text := strings.NewReplacer(p.replace...).Replace(readPage(t, "docs/"+p.name))
+	return stepsOf(untypedBlock.ReplaceAllString(text, ""))
+}
+
+func (m machines) follow(t *testing.T, steps []step) {
+	for i, s := range steps {
+		steps[i].command = m.localize(s.command)
+		if strings.TrimSpace(s.prints) == "…" { // which an error would match too
+			steps[i].command = "{ " + steps[i].command + "\n} || exit"
+		}
+	}
+	compare(t, steps, m.asInManual(typeIn(t, steps, m.root+"/operator", m.environment())))
 }
 
 // On operators' pages, these blocks need what the test lacks, such as a package manager or Kubernetes.
@@ -126,7 +154,7 @@ func (m machines) environment() []string {
 	}
 }
 
-var machinePath = regexp.MustCompile(`/etc/lockd|/var/lib/lockd|/root\b`)
+var machinePath = regexp.MustCompile(`/etc/lockd|/etc/fstab|/var/lib/lockd|/root\b`)
 
 func (m machines) localize(command string) string {
 	command = strings.NewReplacer("10.0.0.", m.subnet, ":7400", m.port(0), ":7401", m.port(1), ":7402", m.port(2)).Replace(command)
@@ -172,7 +200,7 @@ func TestAllOutputForOperatorsIsChecked(t *testing.T) {
 		if name == "operate/kubernetes.md" {
 			continue // package kubetest checks its output
 		}
-		listed := slices.ContainsFunc(operatorPages, func(page operatorPage) bool { return page.name == name })
+		listed := slices.ContainsFunc(slices.Concat(operatorPages, lifeOfACluster), func(page operatorPage) bool { return page.name == name })
 		if !listed && strings.Contains(readPage(t, "docs/"+name), "```console") {
 			t.Errorf("no test runs the console blocks of %s: add it to operatorPages", name)
 		}
