@@ -6,8 +6,8 @@ import (
 	"fmt"
 )
 
-// Check verifies the whole state and returns the first broken invariant. It costs as much as encoding a snapshot, so it
-// is meant for tests, simulations and restored machines.
+// Check verifies the whole state, and returns an error for the first invariant that is violated. It costs as much as
+// encoding a snapshot, so it is meant for tests, simulations and restored machines.
 func (m *Machine) Check() error {
 	if broken := m.checkSizes(); broken != "" {
 		return errors.New(broken)

@@ -2,7 +2,7 @@ package lockfsm
 
 import "time"
 
-// SessionID names a session: it is the index of the entry that opened it. Zero names none.
+// SessionID names a session: it is the index of the entry that opened it. Zero means no session.
 type SessionID uint64
 
 // Token is a fencing token: every grant of every lock takes the next value of one counter, except that the holders of a
@@ -13,7 +13,7 @@ type Token uint64
 // stored.
 type Sequence uint64
 
-// Place is the ID of a waiter or a holder: the log index of its Acquire. It also orders the queue.
+// Place is the ID of a waiter or a holder: the log index of its Acquire. A lock's queue is ordered by place.
 type Place uint64
 
 // Command is one of this package's command structs, such as Open or Acquire. It holds the struct itself, not a pointer.
@@ -36,11 +36,11 @@ type Renew struct {
 	NextRevocation []uint64
 }
 
-// Close ends a session: its locks go to the next waiters, its own waiters leave their queues.
+// Close ends a session. The session's locks go to the next waiters, and its own waiters leave their queues.
 type Close struct {
 	Session SessionID
-	// Forced says that an operator closes the session, not its client. That only changes the Cause of the events. It
-	// needs RevocationVersion.
+	// Forced means that the session is closed by an operator rather than by its client. The only effect is a different
+	// Cause in the events. Forced needs RevocationVersion.
 	Forced bool
 }
 
@@ -102,8 +102,8 @@ type Acquire struct {
 	Client ClientID
 }
 
-// Release ends the grant that has this token. Session may be zero. If no lock is held under the token, the Release
-// changes nothing.
+// Release ends the grant that has this token. Session may be zero, which is how an operator frees a lock by force. If
+// no grant has the token, the Release changes nothing.
 type Release struct {
 	Request
 	Name  string
@@ -119,8 +119,8 @@ type Cancel struct {
 	Target Sequence
 }
 
-// Withdraw takes back the Acquire at Place. The server proposes it when the caller is gone and the Acquire has no
-// sequence number under which it could be repeated.
+// Withdraw takes back the Acquire at Place. The server proposes a Withdraw when the caller of an Acquire without a
+// sequence number is gone. Such an Acquire can't be repeated, so nobody would ever learn its answer.
 type Withdraw struct {
 	Name  string
 	Place Place
@@ -136,15 +136,15 @@ type Presence struct {
 	Away     bool
 }
 
-// Revoke takes the grant that has this token from its holder. The lock stays unavailable until the holder has given it
-// back, or the lease that it was promised has run out. It needs RevocationVersion.
+// Revoke takes the grant that has this token from its holder. The lock stays unavailable until the holder releases it,
+// or until the lease that the holder had at the time of the Revoke runs out. Revoke needs RevocationVersion.
 type Revoke struct {
 	Name   string
 	Token  Token
 	By     string // who revokes, as a text for people; at most MaxOwner bytes
 	Reason string // why, as a text for people; at most MaxReason bytes
 	Now    bool   // pass the lock on at once, although its holder may still be working
-	Place  Place  // as in Release
+	Place  Place  // identifies the grant, like Release.Place
 }
 
 // Stamp records the time of day at which its entry was proposed. The times of day in events and views are computed from
@@ -164,7 +164,7 @@ type Upgrade struct {
 }
 
 // Attributed is a client's command together with its caller: see "Identities" in the package's overview. Command is an
-// Open, Renew, Close, Acquire, Release, Cancel or Revoke. It needs AccessVersion.
+// Open, Renew, Close, Acquire, Release, Cancel or Revoke. An Attributed needs AccessVersion.
 type Attributed struct {
 	By      Caller
 	Command Command

@@ -27,8 +27,9 @@
 // that must stay taken for a minimum time (see Minimum times). An entry that ends a session never grants a lock to that
 // session. If the session has many locks or waiters, the cleanup is spread over several entries (see Work in steps).
 //
-// The index of the entry that opened a session is the session's ID. If a client repeats an Open with the same nonce
-// while the session is still alive, the Open returns that session and does not renew it.
+// The index of the entry that opened a session is the session's ID. An Open may carry a nonce, a number that the client
+// chooses to identify its retries. If a client repeats an Open with the same nonce while the session is still alive,
+// the Open returns that session and does not renew it.
 //
 // # Locks and tokens
 //
@@ -39,12 +40,12 @@
 //	Token   0 │ generation 10 bits │ number 53 bits
 //
 // The generation in a token is zero until the cluster is recovered, either after the loss of a majority or from a
-// backup. The old cluster may have granted tokens after the last entry that survived, and the recovery can't know
-// which. So the new machine starts empty, and counts up from a value in a later generation. That starting value is its
-// epoch (epoch.go). Both the tokens and the log indexes of the new machine are in the new generation, so the machine
-// never reissues a token, a session ID or a queue place of the old cluster. If clients of the old cluster return, their
-// sessions are unknown and their tokens are stale. The choice of the epoch does not depend on which locks the old
-// machine held, or on whether its last entries were committed.
+// backup. The old cluster may have granted tokens after the last entry that survived, and the recovery can't know those
+// tokens. So the new machine starts empty, and counts its tokens up from a value in a later generation. That starting
+// value is its epoch (epoch.go). Both the tokens and the log indexes of the new machine are in the new generation, so
+// the machine never reissues a token, a session ID or a queue place of the old cluster. If clients of the old cluster
+// return, their sessions are unknown and their tokens are stale. The choice of the epoch does not depend on which locks
+// the old machine held, or on whether its last entries were committed.
 //
 // A free lock is granted at once. If the lock is held, an Acquire with NoWait is answered with Busy, and any other
 // Acquire joins the end of the queue. Locks are not reentrant: a second Acquire by the holder's session queues as well,
@@ -66,9 +67,9 @@
 //
 // # Semaphores and shared locks
 //
-// The lock mode, called its shape, is a property of each Acquire and not of the lock. An Acquire asks for an exclusive
-// lock, for a shared lock, or for one seat (permit) of a semaphore with a given number of seats. The Acquire is granted
-// when no waiter is ahead of it, and
+// The lock mode is called the shape. It is a property of each Acquire and not of the lock. An Acquire asks for an
+// exclusive lock, for a shared lock, or for one seat (permit) of a semaphore with a given number of seats. The Acquire
+// is granted when no waiter is ahead of it, and
 //
 //   - the lock is free; or
 //   - the Acquire and all holders have asked for a shared lock; or
@@ -95,16 +96,17 @@
 //
 // Cancel undoes an Acquire, and the caller need not know what has become of that Acquire. If the Acquire is waiting, it
 // leaves its queue. If it holds the lock, the grant ends. If it has not arrived yet, it is refused when it arrives. If
-// it was refused or its grant has already ended, Cancel changes nothing and answers OK, unless the client has
-// acknowledged the Acquire's answer (see Exactly once). Withdraw undoes an Acquire that has no sequence number, and
-// identifies that Acquire by its place.
+// it was refused or its grant has already ended, Cancel changes nothing and answers OK. If the client has already
+// acknowledged the Acquire's final answer (see Exactly once), Cancel undoes nothing and answers SequenceForgotten.
+// Withdraw undoes an Acquire that has no sequence number, and identifies that Acquire by its place.
 //
 // # Minimum times
 //
 // An Acquire may ask for a minimum time, AtLeast, which counts from its grant. If the holder releases the lock or its
 // session ends before that time is over, the lock is kept: no session holds it any more, but it stays taken under its
-// token. This makes a scheduled job run only once. Without a minimum time, the job could finish, or its host could
-// crash, before a host with a slower clock tries to start the same job.
+// token. This makes a job that is scheduled on several hosts run only once. Without a minimum time, the lock would be
+// free as soon as the job finishes or its session ends, and a host with a slower clock could then start the same job
+// again.
 //
 // The first entry whose time has reached the end of the minimum time frees the lock, or grants it to the next waiter.
 // Such an entry first times out the waiters whose deadline has passed, then ends the minimum time, and then executes
@@ -130,11 +132,11 @@
 //   - a Release without a session, or a Revoke with Now, frees the lock by force.
 //
 // A later renewal must not extend the holder's lease on the revoked lock. So the machine stores a notice of the
-// revocation in the session, and each renewal says whether the client understands notices. If the client does, every
-// answer to a renewal carries the notices, until a renewal acknowledges them. The client gives up the revoked locks
-// before it extends its lease on its other locks. If the client does not understand notices, the renewal is answered
-// with UnknownSession and does not move the deadline. Such a client loses all its locks, and its session expires. If
-// the holder releases a revoked lock before it has received the notice, the notice is deleted.
+// revocation in the session, and each renewal says whether the client understands notices. If the client understands
+// them, every answer to a renewal carries the notices, until a renewal acknowledges them. The client gives up the
+// revoked locks before it extends its lease on its other locks. If the client does not understand notices, the renewal
+// is answered with UnknownSession and does not move the deadline. Such a client loses all its locks, and its session
+// expires. If the holder releases a revoked lock before it has received the notice, the notice is deleted.
 //
 // A revoked grant has no minimum time, and a kept lock that is revoked is freed at once. An Acquire may ask for a
 // maximum time, AtMost, which counts from its grant. When the maximum time is over, the grant is revoked, just as by a
@@ -143,10 +145,10 @@
 // # Identities
 //
 // A leader that has access rules wraps each command of a client in an Attributed, whose Caller has the client's
-// identity. A session belongs to the identity that opened it. So do the session's nonce, its waiters and its locks,
-// including revoked and kept locks. The machine raises an objection if a command names a session of another identity,
-// if it releases a lock of another identity, or if a new session, lock or waiter would exceed the caller's Quota. The
-// command is then answered with Denied, unless Caller.Waived contains that objection.
+// identity. A session belongs to the identity that opened it. The session's nonce, its waiters and its locks, including
+// revoked and kept locks, belong to that identity too. The machine raises an objection if a command names a session of
+// another identity, if it releases a lock of another identity, or if a new session, lock or waiter would exceed the
+// caller's Quota. The command is then answered with Denied, unless Caller.Waived contains that objection.
 //
 // The machine makes these checks because the leader can't make them reliably before it proposes the command. Session
 // IDs and tokens are predictable, so a command may name a session or a token that will only be created by an entry
@@ -155,8 +157,8 @@
 //
 // A session that was opened without an identity belongs to nobody until it ends, and every caller may use it. A command
 // that is not wrapped in an Attributed may use every session. But once a RequireRules command has made access rules
-// mandatory, such commands of clients are denied. So if a member without access rules becomes the leader, the commands
-// that it proposes for clients have no effect, even if it has not yet applied the RequireRules entry.
+// mandatory, a client's command is denied unless it is wrapped. So if a member without access rules becomes the leader,
+// the commands that it proposes for clients have no effect, even if it has not yet applied the RequireRules entry.
 //
 // # Exactly once
 //
@@ -167,17 +169,17 @@
 //
 // Result.Current and Result.Last are not stored. They always describe the state after the present entry, so a repeated
 // answer never names an outdated holder. A repeated answer may report a grant that has since ended, for example by a
-// Cancel. The client detects that because Result.Token differs from Result.Current. For the same purpose, Current is
-// zero if the grant's lock is no longer held but only kept for its minimum time. An answer with the status
-// SequenceForgotten also has a Current of zero if the lock is kept.
+// Cancel. The client detects that because Result.Token differs from Result.Current. If the lock is still taken under
+// that token, but only because the grant is kept or revoked, Current is zero, so that the two fields differ in this
+// case too. An answer with the status SequenceForgotten also has a Current of zero if the lock is kept or revoked.
 //
 // The machine stores a fingerprint of each request. If a different command arrives with the same sequence number, it is
 // refused with SequenceReused.
 //
-// Some refusals are not stored. A command that Validate refuses is refused again on each retry. So is a command that
-// got UnknownSession, because session IDs are never reused. The status Unsupported comes from a server, without the
-// machine seeing the request, so a late duplicate of that request may still be executed. A client that gives up after
-// Unsupported must therefore acknowledge the sequence number, or cancel the request.
+// Some refusals are not stored. A command that Validate refuses is refused again on each retry. A command that got
+// UnknownSession is also refused again, because session IDs are never reused. The status Unsupported comes from a
+// server, without the machine seeing the request, so a late duplicate of that request may still be executed. A client
+// that gives up after Unsupported must therefore acknowledge the sequence number, or cancel the request.
 //
 // If a session already stores MaxRequests answers, an Acquire is refused with TooManyRequests, and so is every later
 // duplicate of that Acquire. To try again, the client uses a new sequence number, or acknowledges more answers. A
@@ -186,27 +188,28 @@
 // duplicate may still be executed.
 //
 // Each request carries an acknowledged mark: the highest sequence number up to which its client has received all
-// answers. The machine keeps the highest mark of each session, and raises it even if the request that carries it is
-// refused. Answers up to the mark are deleted, and a request with one of their numbers is refused with
-// SequenceForgotten. An Acquire that is still waiting has no final answer yet, so it stays stored until its wait ends.
-// A session has at most MaxRequests stored requests. A client uses sequence number zero for a request that it will
-// never repeat. Only a Release may come without a session, and its sequence number is then ignored.
+// answers. The machine keeps the highest mark of each session, and raises that mark even for a request that it refuses
+// with a status such as Busy or TooManyRequests. Answers up to the mark are deleted, and a request with the number of a
+// deleted answer is refused with SequenceForgotten. An Acquire that is still waiting has no final answer yet, so it
+// stays stored until its wait ends. A session has at most MaxRequests stored requests. A client uses sequence number
+// zero for a request that it will never repeat. Only a Release may come without a session, and its sequence number is
+// then ignored.
 //
 // # Work in steps
 //
-// From cluster version 6 on, the work of one entry is limited to a step (ending.go). A Close, an Expire or a Clock ends
-// at most about a thousand waits or grants, and any other entry ends only a few. In addition, when a lock passes on,
-// the waiters at the head of its queue that can no longer be granted the lock are removed, up to MaxWaiters of them. If
-// work is left over, NextEnd returns a time that has already come, and the leader proposes Clock commands until the
-// work is done.
+// From cluster version 6 on, one entry does only a limited amount of work, called a step (ending.go). A Close, an
+// Expire or a Clock ends at most about a thousand waits or grants, and any other entry ends only a few. In addition,
+// when a lock passes on, the waiters at the head of its queue that can no longer be granted the lock are removed, up to
+// MaxWaiters of them. If work is left over, NextEnd returns a time that has already come, and the leader proposes Clock
+// commands until the work is done.
 //
 // While work is left over, no lock is granted to a waiter whose session has ended or whose deadline has passed. If the
 // session of a holder has ended, every command and Machine.Current already treat its lock as released. The exception is
 // a seat or a shared grant of an ended session, which may stay taken until a step releases it.
 //
 // Apart from that exception, the steps are visible in only two ways. First, views such as LockView may still show locks
-// and waiters that have not been cleaned up. Second, these things may happen a few entries later than the sections
-// above say: a waiter gets its answer, a maximum time ends, or a kept or revoked lock passes on.
+// and waiters that have not been cleaned up. Second, these things may happen in a later entry than the sections above
+// say: a waiter gets its answer, a maximum time ends, or a kept or revoked lock passes on.
 //
 // # Events
 //
@@ -239,16 +242,22 @@
 //
 // # Invariants
 //
-// The invariants that are cheap to check are asserted as each entry is applied, and a violation panics: indexes and
-// tokens rise, time does not fall, and a lock is only granted while it has room and only to a live session. Check
-// verifies all other invariants: no lock with waiters is free, every holder's and waiter's session is alive or is still
-// being cleaned up, a lock without a holder has a minimum time, no two locks are held under one token, and all counts
-// and indexes agree. Restore calls Check. Digest is a hash of every entry and what it decided, so replicas that differ
-// in a decision differ in their digest.
+// The invariants that are cheap to check are asserted as each entry is applied, and a violation panics. They are that
+// log indexes and tokens rise, that time does not decrease, and that a lock is granted only while it has room and only
+// to a live session. Check verifies all other invariants:
+//
+//   - No lock with waiters is free.
+//   - The session of every holder and waiter is alive or is still being cleaned up.
+//   - A taken lock without a holder has a minimum time.
+//   - No two locks are held under one token.
+//   - All counters and lookup indexes agree with the state.
+//
+// Restore calls Check. Digest is a hash of every entry and what it decided, so replicas that differ in a decision
+// differ in their digest.
 //
 // # What is absent
 //
 // The machine has no command for a set of locks: the locks of a set are acquired one after the other. It can't upgrade
-// a shared grant to an exclusive one. It does not check which identity may use which lock name. The server decides
-// whether a command may be proposed and by whom, and who gets the answer and the events.
+// a shared grant to an exclusive one. It does not check which identity may use which lock name. Package server decides
+// which client may send which command, and who gets the answer and the events.
 package lockfsm

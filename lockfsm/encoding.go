@@ -38,13 +38,14 @@ const upgradeSize = 3
 //	fields             in the order in which the struct declares them
 //
 // Numbers are varints; a wait, a TTL and a deadline are zigzag varints. Texts and lists are preceded by their length.
-// The version in an Upgrade is a byte. Every command has one encoding in each version.
+// The version in an Upgrade is a byte. Every command has exactly one encoding in each version.
 //
-// From version 2 on, a number that is usually close to an earlier one is encoded as their difference, a zigzag varint:
-// the acknowledged mark relative to the sequence number, a token relative to the session, and each session and deadline
-// in a list relative to the one before. This shrinks the Renew commands with many sessions, which are most of what an
-// idle cluster writes. Each session ID in a Renew takes one or two bytes. Without differences it would take three
-// bytes, or eight in a recovered cluster, whose session IDs and tokens are large numbers.
+// From version 2 on, a number that is usually close to an earlier number of the command is encoded as the difference
+// between the two, in a zigzag varint. The acknowledged mark is relative to the sequence number, and a token is
+// relative to the session ID. In a list, each session ID and each deadline is relative to the previous one. This
+// shrinks the Renew commands with many sessions, which are most of what an idle cluster writes. Each session ID in a
+// Renew takes one or two bytes. Without differences it would take three bytes, or eight in a recovered cluster, whose
+// session IDs and tokens are large numbers.
 //
 // Later versions add fields. Version 4 adds Acquire.AtLeast. Version 7 adds Acquire.AtMost, Renew.NextRevocation and
 // Close.Forced; a bool is one byte, 0 or 1. Version 9 adds Acquire.Shape, as a zigzag varint, and the Place of Acquire,
@@ -195,8 +196,8 @@ func (v Version) appendDelta(dst []byte, number, other uint64) []byte {
 	return binary.AppendVarint(dst, int64(number-other))
 }
 
-// Decode decodes a command that Encode wrote in any supported version. The command shares no memory with data. The
-// error is a *FormatError. It wraps a *VersionError if a newer binary can read the command.
+// Decode decodes a command that Encode wrote in any supported version. The command shares no memory with data. Any
+// error is a *FormatError, which wraps a *VersionError if the command needs a later version than this binary supports.
 func Decode(data []byte) (Command, error) {
 	r := newReader("command", data)
 	k, by, attributed := r.commandHeader()

@@ -46,8 +46,8 @@ func NextEpoch(highest Token, draw uint64) (Epoch, error) {
 	return Epoch(next<<epochShift | draw%firstNumbers), nil
 }
 
-// NewIn returns the machine of a recovered cluster, before its first entry. It is as empty as the machine of New, but
-// all its tokens, sessions and places lie above the epoch. In epoch zero it equals New.
+// NewIn returns the machine of a recovered cluster, before its first entry. The machine is empty, but all its future
+// tokens, session IDs and places are higher than epoch. NewIn(0) is the same as New().
 func NewIn(epoch Epoch) *Machine {
 	m := New()
 	m.revision, m.lastToken = uint64(epoch), Token(epoch)

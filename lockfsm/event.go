@@ -7,11 +7,11 @@ import "time"
 // change Value or Revocation, which belong to the machine.
 type Event struct {
 	Kind     EventKind
-	Cause    Cause  // of EventLeft, EventRevoked, EventEnded and EventFreed; else zero
+	Cause    Cause  // set in EventLeft, EventRevoked, EventEnded and EventFreed; zero in other events
 	Kept     bool   // in EventEnded and EventPresent: the lock is kept for its minimum time; EventFreed follows
 	Index    uint32 // the event's position among those of its entry, from zero
 	Shape    Shape  // of the Acquire
-	Seat     Seat   // of a grant of a semaphore; else zero
+	Seat     Seat   // the grant's seat if the lock is a semaphore; otherwise zero
 	Revision uint64 // index of the entry
 	At       UnixTime
 	Name     string

@@ -10,7 +10,7 @@ import (
 
 // Limits on the fields of a command. Validate refuses a command that violates one of them.
 const (
-	MaxName  = 255  // bytes of a lock's name, at least one
+	MaxName  = 255  // bytes of a lock's name, which must not be empty
 	MaxOwner = 255  // bytes of a session's owner
 	MaxValue = 4096 // bytes of a lock's value
 
@@ -34,8 +34,8 @@ const (
 	MaxRequests = 1024   // stored answers that one session has not acknowledged
 )
 
-// Limit describes the limit that a refusal with this status stands for, in words for people. It is empty if there is
-// none.
+// Limit returns a human-readable description of the limit that a command with this status has violated. It returns ""
+// if the status does not stand for a limit.
 func (s Status) Limit() string {
 	switch s {
 	case InvalidName:
@@ -66,10 +66,10 @@ func (s Status) Limit() string {
 	return ""
 }
 
-// Validate refuses a command that is invalid whatever the state. A server may call it before it proposes; Apply always
-// does. It returns OK, InvalidName, InvalidValue, InvalidOwner, InvalidTTL, InvalidWait, InvalidAtLeast, InvalidAtMost,
-// InvalidSeats, InvalidReason, ZeroToken, or WrongName for a Cancel whose Target is zero or is the Cancel's own
-// sequence number.
+// Validate refuses a command that is invalid whatever the state. A server may call Validate before it proposes a
+// command, and Apply always calls it. Validate returns OK, InvalidName, InvalidValue, InvalidOwner, InvalidTTL,
+// InvalidWait, InvalidAtLeast, InvalidAtMost, InvalidSeats, InvalidReason, ZeroToken, or WrongName for a Cancel whose
+// Target is zero or is the Cancel's own sequence number.
 func Validate(command Command) Status {
 	command, _, _ = Unwrap(command)
 	switch c := command.(type) {

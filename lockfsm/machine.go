@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Machine is the state machine. It is not safe for concurrent use; its snapshots are.
+// Machine is the state machine. It is not safe for concurrent use, but its snapshots are.
 type Machine struct {
 	state
 
@@ -32,8 +32,8 @@ func New() *Machine {
 }
 
 // Apply executes the command of one log entry, and overwrites applied with what the entry did. The index must be higher
-// than that of the last entry, and the cluster time must not be lower. Apply panics otherwise, because the entries are
-// then not those of the log.
+// than that of the last entry, and the cluster time must not be lower. Apply panics otherwise, because the caller is
+// then not applying the log's entries in order.
 //
 // Apply returns an error if the command is damaged or of an unknown version or kind; the error then wraps a
 // *FormatError. Apply also returns an error if the command's version is later than the version in force; a correct

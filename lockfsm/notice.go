@@ -6,7 +6,7 @@ const MaxNotices = 64
 // Notices are revocations that the client of a session has not acknowledged, in the order of their numbers.
 type Notices []Revocation
 
-// All returns the revocations. A nil pointer has none.
+// All returns the revocations, or nil if n is nil.
 func (n *Notices) All() []Revocation {
 	if n == nil {
 		return nil

@@ -3,8 +3,8 @@ package lockfsm
 // MaxIdentity is the maximum length of an identity, in bytes.
 const MaxIdentity = 512
 
-// Caller says for whom a leader has proposed a command, and what its access rules allowed that caller then. The rules
-// themselves are not in the log, and may differ between members.
+// Caller says for which client a leader has proposed a command, and what the leader's access rules allowed that client
+// at that time. The rules themselves are not in the log, and may differ between members.
 type Caller struct {
 	Identity string // empty if the caller has no identity; the sessions that it opens then belong to nobody
 	// OfSession means that the caller is the identity which the command's session belongs to. In a Renew, this applies
@@ -29,7 +29,8 @@ const (
 	Unattributed // access rules are required, and the command is not Attributed
 )
 
-// Unwrap returns the command in an Attributed, and its caller. Any other command is returned as it is.
+// Unwrap returns the command inside an Attributed, its caller, and true. If command is not an Attributed, Unwrap
+// returns it unchanged, and false.
 func Unwrap(command Command) (_ Command, by Caller, attributed bool) {
 	if a, is := command.(Attributed); is {
 		return a.Command, a.By, true

@@ -21,7 +21,7 @@ func (m *Machine) Unnumbered(dst []Withdraw) []Withdraw {
 
 // FindAcquire returns the state of the Acquire that session made at place. If the Acquire holds the lock, token is its
 // token. If the Acquire is queued, waits is true. If token is zero and waits is false, the Acquire's wait or grant has
-// ended.
+// ended, or its grant was revoked.
 func (m *Machine) FindAcquire(name string, place Place, session SessionID) (token Token, waits bool) {
 	if w, found := m.queue.get(queueKey{name, place}); found {
 		return 0, w.session == session
@@ -55,8 +55,8 @@ func (m *Machine) WaitsFor(session SessionID, name string) bool {
 	return false
 }
 
-// Answer returns the answer that c would get if it were repeated now, so that a retry needs no log entry. It returns
-// false if the machine has no stored request with c's session and sequence number.
+// Answer looks up the answer that c would get if it were repeated now, without applying an entry. It returns false if
+// the machine has no stored request with c's session and sequence number.
 func (m *Machine) Answer(c Acquire) (Result, bool) {
 	first, found := m.requests.get(requestKey{c.Session, c.Sequence})
 	if !found {
@@ -105,8 +105,8 @@ func (m *Machine) Grant(name string, token Token, place Place) (LockView, Status
 	return m.grantView(&g), OK
 }
 
-// Holders lists at most limit grants of a semaphore or a shared lock, the oldest first, from the first one whose place
-// is higher than after. For an exclusive lock it returns nothing: use Lock, which describes the only grant.
+// Holders lists at most limit grants of a semaphore or a shared lock, the oldest first. It starts with the first grant
+// whose place is higher than after. For an exclusive lock it returns nothing: use Lock, which describes the only grant.
 func (m *Machine) Holders(name string, after Place, limit int) (views []LockView) {
 	for g := range m.grantsOf(name, after) {
 		if g.shape == Exclusive || len(views) >= limit {
@@ -167,8 +167,8 @@ func (m *Machine) locksAfter(prefix, after string) iter.Seq[grant] {
 	}
 }
 
-// Waiters lists at most limit waiters of a lock, from the first one whose place is higher than after. With place zero
-// it starts at the front of the queue.
+// Waiters lists at most limit waiters of a lock, starting with the first waiter whose place is higher than after. If
+// after is zero, it starts at the front of the queue.
 func (m *Machine) Waiters(name string, after Place, limit int) (views []WaiterView) {
 	for at, w := range m.queue.from(queueKey{name, after}) {
 		if at.place == after && at.name == name {
@@ -184,7 +184,7 @@ func (m *Machine) Waiters(name string, after Place, limit int) (views []WaiterVi
 	return views
 }
 
-// Session returns the state of a session, if it lives.
+// Session returns the state of a live session, or false if no live session has this ID.
 func (m *Machine) Session(id SessionID) (SessionView, bool) {
 	s, found := m.sessions.get(sessionKey(id))
 	if !found {
@@ -250,7 +250,8 @@ func (m *Machine) Counts() Counts {
 	}
 }
 
-// NextExpiry is the earliest deadline of a session. Before that time Due returns nothing.
+// NextExpiry returns the earliest deadline of any session, or false if there is no session. Before that time Due
+// returns nothing.
 func (m *Machine) NextExpiry() (time.Duration, bool) {
 	first, _, found := m.sessionsByDeadline.ceiling(expiryKey{})
 	return first.deadline, found

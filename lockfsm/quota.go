@@ -1,11 +1,13 @@
 package lockfsm
 
-// Quota limits what one identity has at a time. A number that is not above zero sets no limit.
+// Quota limits how many sessions, locks and waiters one identity has at a time. Zero or a negative number means no
+// limit.
 type Quota struct{ Sessions, Locks, Waiters int }
 
-// OverQuota returns the quota that a command would exceed if it were applied for a caller now, or zero. A retry of an
-// executed request never exceeds a quota. The leader calls OverQuota before it proposes a command, so that a client
-// which is over its quota and retries in a loop adds no entries to the log.
+// OverQuota returns the objection for the quota that command would exceed if it were applied now for the caller by. It
+// returns zero if no quota would be exceeded. A retry of an executed request never exceeds a quota. The leader calls
+// OverQuota before it proposes a command, so that a client which is over its quota and retries in a loop adds no
+// entries to the log.
 func (m *Machine) OverQuota(command Command, by Caller) Objections {
 	switch c := command.(type) {
 	case Open:

@@ -6,7 +6,7 @@ import "time"
 type Status uint8
 
 // OK and Waiting are successes. All other statuses are refusals. A refused command changes nothing, except that its
-// answer may be stored and its Request.Acknowledged takes effect.
+// answer may be stored and its Request.Acknowledged may take effect.
 const (
 	OK      Status = 1 // opened, renewed, granted, released, canceled
 	Waiting Status = 2 // queued: the answer comes with a later entry
@@ -16,7 +16,7 @@ const (
 	Canceled          Status = 12 // a Cancel came before the grant, or the waiter was passed over
 	UnknownSession    Status = 13 // the session was never opened, or was closed, or has expired
 	StaleToken        Status = 14 // the token's grant has ended: its holder lost or released the lock
-	FutureToken       Status = 15 // no grant had this token yet
+	FutureToken       Status = 15 // the token is higher than every token granted so far
 	ZeroToken         Status = 16
 	WrongName         Status = 17 // the token belongs to another lock, or a Cancel's Target is not an Acquire
 	SequenceReused    Status = 18 // the sequence number was used for another command
@@ -57,12 +57,11 @@ type Result struct {
 	Status  Status
 	Seat    Seat          // Acquire: the seat that was granted, for a semaphore; else zero
 	Session SessionID     // Open: the opened session; else the session of the request
-	TTL     time.Duration // Open: as granted
+	TTL     time.Duration // Open: the TTL of the opened session
 	Token   Token         // Acquire: the token of its grant; else zero
 	// Current is the token under which the lock is held after the entry. It is zero if the lock is free or the command
-	// does not concern a lock. In the answer to a repeated Acquire, Current is also zero if the Acquire's grant was
-	// revoked, or if its lock is no longer held but only kept for the minimum time. Last is the highest token ever
-	// granted.
+	// does not concern a lock. In the answer to a repeated Acquire, Current is also zero if the lock is taken only
+	// because that Acquire's grant is revoked or is kept for its minimum time. Last is the highest token ever granted.
 	//
 	// If the lock has several grants, Current is the token of this Acquire's grant for as long as that grant is held.
 	// Otherwise Current is the token of the oldest grant. But it is zero if the client could mistake that token for its
@@ -83,7 +82,7 @@ type Result struct {
 	Notices *Notices
 }
 
-// Settled is the answer to an Acquire that had waited.
+// Settled is the final answer to an Acquire that had to wait in a queue.
 type Settled struct {
 	Place  Place
 	Result Result
@@ -102,8 +101,9 @@ type Applied struct {
 	Settled  []Settled   // answers to the waits that the entry ended, in the order in which they ended
 	Ended    []SessionID // sessions that the entry ended
 	Events   []Event     // in the order in which they have happened
-	// Work measures how much the entry did. It counts the waits and grants that the entry ended, the stored answers of
-	// ended sessions that it deleted, and the waiters that it admitted to a lock.
+	// Work measures how much the entry did. It counts the waits, grants and maximum times that the entry ended, and the
+	// waiters that it admitted to a shared lock or a semaphore. It also counts the deletions of revocation notices
+	// after an acknowledgement or a session's end, and of the stored answers of ended sessions.
 	Work int
 
 	// Objections has the objections to the command, or to any session of a Renew. It includes the objections that

@@ -44,7 +44,7 @@ func (m *Machine) revoke(c Revoke, applied *Applied) Result {
 
 // AlsoLost returns how many other locks the oldest holder of the named lock would lose if its grant were revoked. If
 // the last renewal of the holder's session said that the client understands revocations, the result is zero. Otherwise
-// a revocation ends the whole session, and the result is the number of other locks that the session holds.
+// a revocation makes the session's renewals fail, and the result is the number of other locks that the session holds.
 func (m *Machine) AlsoLost(name string) int {
 	first := m.firstGrant(name)
 	s, lives := m.sessions.get(sessionKey(first.session))

@@ -8,8 +8,9 @@ type Settings struct {
 	// GrantsFrom is the cluster time before which leaders propose no Acquire. A recovered cluster uses it to wait until
 	// the leases of the lost cluster have run out.
 	GrantsFrom time.Duration
-	// Step is how many waits or grants an entry ends in one step: see "Work in steps" in the package's overview. Zero
-	// means the default of 1,024. Simulations use smaller values.
+	// Step is how many waits or grants a Close, an Expire or a Clock ends in one step. Other entries take smaller
+	// steps: see "Work in steps" in the package's overview. Zero means the default of 1,024. Simulations use smaller
+	// values.
 	Step int
 }
 

@@ -76,6 +76,10 @@ func (s *Snapshot) Encode() []byte {
 //
 // A revocation is: number, name, token, by, reason, maximum time; from version 9 on: place.
 //
+// In the sessions, "the refused number" is the highest sequence number of an Acquire that was refused or canceled while
+// the session had no room to store its answer. "The acknowledged mark then" is the session's mark at the last such
+// refusal. The section "ending" has the ended sessions that are still being cleaned up.
+//
 // Records are sorted by their keys. Numbers are varints, durations are zigzag varints, and texts are preceded by their
 // length. Derived state is left out. There is no checksum: whoever stores or sends the bytes adds one.
 func (s *Snapshot) Chunks() iter.Seq[[]byte] {

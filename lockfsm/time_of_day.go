@@ -6,7 +6,8 @@ import "time"
 // is not known, as before the first Stamp.
 type UnixTime int64
 
-// TimeOfDay returns the time of day of the last entry: that of the last Stamp, plus the cluster time since then.
+// TimeOfDay returns the time of day of the last entry, which is the time in the last Stamp plus the cluster time that
+// has passed since.
 func (m *Machine) TimeOfDay() UnixTime {
 	if m.origin == 0 {
 		return 0

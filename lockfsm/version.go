@@ -82,8 +82,8 @@ func (v Version) Supports(command Command) bool {
 	return true
 }
 
-// VersionError means that data is of a later version than the reader supports. The reader must neither guess what it
-// means nor skip it.
+// VersionError means that data is of a later version than the reader supports. The reader must neither guess what the
+// data means nor skip it.
 type VersionError struct {
 	Needed    Version
 	Supported Version // the latest version that the reader supports
@@ -96,9 +96,9 @@ func (e *VersionError) Error() string {
 // Is makes errors.Is(err, ErrVersion) return true for a VersionError.
 func (e *VersionError) Is(target error) bool { return target == ErrVersion }
 
-// CommandNeeds is the version that a member must support to have the command in its log: the version of its encoding
-// or, for an Upgrade, the new version if that is later. It looks only at the first bytes, and does not check that they
-// begin a valid command.
+// CommandNeeds returns the version that a member must support to have the command in its log. That is the version of
+// the command's encoding. For an Upgrade, it is the later of that version and Upgrade.To. CommandNeeds looks only at
+// the first bytes, and does not check that they begin a valid command.
 func CommandNeeds(command []byte) Version {
 	if len(command) == 0 {
 		return Oldest
@@ -110,8 +110,8 @@ func CommandNeeds(command []byte) Version {
 	return needs
 }
 
-// SnapshotNeeds is the version that a member must support to load the snapshot: the version that was in force. The
-// first byte of the snapshot is enough.
+// SnapshotNeeds is the version that a member must support to load the snapshot: the version that was in force when the
+// snapshot was taken. SnapshotNeeds reads only the first byte.
 func SnapshotNeeds(snapshot []byte) Version {
 	if len(snapshot) == 0 {
 		return Oldest // a new cluster has no snapshot yet
@@ -119,7 +119,7 @@ func SnapshotNeeds(snapshot []byte) Version {
 	return Version(snapshot[0])
 }
 
-// Version is the version in force.
+// Version returns the version in force, which the manual calls the cluster version.
 func (m *Machine) Version() Version { return m.version }
 
 // upgrade raises the version in force. A leader that did not yet know of another leader's Upgrade may propose a lower

@@ -6,7 +6,7 @@ import "time"
 // grant, while Machine.Grant and Machine.Holders can show the others. The view of a free lock contains only the name.
 type LockView struct {
 	Name    string
-	Token   Token // zero: free
+	Token   Token // zero if the lock is free
 	Session SessionID
 	Owner   string // the owner of the holder's session; for a kept lock, of the last holder's session
 	Value   []byte
@@ -28,7 +28,7 @@ type LockView struct {
 	// which the lock will stay unavailable. The caller must not change the Revocation.
 	Revocation *Revocation
 
-	// These are zero for an exclusive lock.
+	// Shape, Seat, Place and Holders are zero for an exclusive lock.
 	Shape   Shape
 	Seat    Seat
 	Place   Place
@@ -52,9 +52,9 @@ type SessionView struct {
 	Session SessionID
 	Owner   string
 	TTL     time.Duration
-	Left    time.Duration // as in LockView
+	Left    time.Duration // the time until its deadline, as in LockView.Left
 	Held    int           // locks it holds
-	Tokens  uint64        // as Result.HeldTokens
+	Tokens  uint64        // the sum of the tokens of its locks: see Result.HeldTokens
 	Waiting int           // its queued Acquires
 
 	Identity string // the identity that the session belongs to; empty if it was opened without access rules
@@ -66,7 +66,8 @@ type UsageView struct {
 	Sessions, Locks, Waiters int
 }
 
-// Counts are the present sizes of the machine and totals since its first entry. The totals are part of the state.
+// Counts has the present numbers of sessions, locks, waiters and stored requests, and running totals since the
+// machine's first entry. The totals are part of the replicated state.
 type Counts struct {
 	Sessions, Locks, Waiters, Requests int // each grant of a lock counts as a lock
 

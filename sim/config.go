@@ -11,7 +11,7 @@ import (
 	"lockd/schedule"
 )
 
-// Config describes a run. Two runs of equal Configs are the same run.
+// Config describes a run. Equal Configs produce identical runs.
 type Config struct {
 	Seed     uint64
 	Profile  string        // one of Profiles
@@ -19,15 +19,15 @@ type Config struct {
 	Clients  int           // from 1 to 1000
 	Duration time.Duration // how long faults are injected; then a majority heals, and must make progress
 
-	// Judge, when not empty, is the only oracle that may fail the run, beside the product's own assertions. Use it to
-	// see which bugs that oracle finds without the help of the other oracles.
+	// Judge, when not empty, selects one of Judges, and turns off the others. Use it to see which bugs that oracle
+	// finds without their help. Checks that are not in Judges, such as Assertion and Liveness, may still fail the run.
 	Judge Oracle
 
 	// Schedule, when not nil, lists the faults to inject, and the run has no other faults. Everything else is still
 	// derived from the seed.
 	Schedule *schedule.Schedule
-	Record   bool // fill in Report.Strikes
-	History  bool // fill in Report.History
+	Record   bool // record the injected faults in Report.Strikes
+	History  bool // record the clients' calls in Report.History
 	// Until, when not zero, ends the run after that many events and fills in Report.State.
 	Until uint64
 	// Tell, when not nil, receives the trace of the run, a sentence at a time, each with its true time.
@@ -71,7 +71,7 @@ const (
 	Pass    Verdict = iota + 1
 	Unsafe          // a safety check failed
 	Stuck           // the healed cluster made no progress
-	Vacuous         // no lock was granted, or most disks were destroyed and no server noticed any damage
+	Vacuous         // too few locks were granted, or most disks were destroyed and no server noticed any damage
 	Unknown         // an oracle used up its budget of search steps, or the run was cancelled
 	Broken          // the simulator itself failed
 )
@@ -85,11 +85,11 @@ type Report struct {
 	Seed    uint64
 	Verdict Verdict
 	Oracle  Oracle // the check that failed; empty on a pass
-	Message string // one sentence
+	Message string // what went wrong, in one sentence
 
-	Hash       uint64 // of all events, in order
+	Hash       uint64 // a hash of all events, in order
 	Events     uint64
-	Operations uint64        // calls of clients
+	Operations uint64        // how many calls of clients the history has
 	Grants     uint64        // grants that the clients learned of
 	Releases   uint64        // locks released
 	Contended  uint64        // grants of locks that several clients compete for
@@ -100,10 +100,10 @@ type Report struct {
 	Probes     []Probe
 	Evidence   evidence.Run // for the chaos command: how much each oracle checked, and where the run failed
 
-	Strikes []schedule.Strike       // the injected faults, if Config.Record
-	History linearizability.History // if Config.History
+	Strikes []schedule.Strike       // the injected faults, if Config.Record is set
+	History linearizability.History // the clients' calls, if Config.History is set
 	State   string                  // a description of the final state, if Config.Until is set
-	Trace   *trace.Log              // if Config.Trace
+	Trace   *trace.Log              // the recorded events, if Config.Trace is set
 }
 
 // GrantsByShape counts the grants that clients learned of, by lock mode. Each lock of a set is also counted in

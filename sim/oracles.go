@@ -9,7 +9,7 @@ type Oracle string
 const (
 	Election     Oracle = "election-safety"     // a term has at most one leader
 	Completeness Oracle = "leader-completeness" // a new leader has every entry that was committed before
-	Matching     Oracle = "log-matching"        // what one member has applied at an index, every member applies there
+	Matching     Oracle = "log-matching"        // all members apply the same entry at each index
 	StateMachine Oracle = "state-machine"       // members that have applied the same entries are in the same state
 	// Monotonic checks that a member's term and commit index never decrease while its process runs, and that its term
 	// does not decrease across a restart.
@@ -32,8 +32,8 @@ const (
 	Scrubbing   Oracle = "scrub"
 	Assertion   Oracle = "assertion"        // the invariants that the product itself asserts hold
 	Tokens      Oracle = "token-order"      // tokens rise over all grants, in the log and as clients see them
-	Exclusion   Oracle = "mutual-exclusion" // no lock is granted before its last grant has ended
-	FirstCome   Oracle = "first-come"       // the longest waiter is served first
+	Exclusion   Oracle = "mutual-exclusion" // no lock is granted before its previous grant has ended
+	FirstCome   Oracle = "first-come"       // the waiter that has waited longest is served first
 	DeadSession Oracle = "dead-session"     // nothing is granted to a session that has ended
 	// ExactlyOnce checks that every command, including a repeated one, has the same effect and the same answer as in
 	// the reference model.
@@ -69,7 +69,7 @@ const (
 	// into the memory of every voter.
 	Bounded Oracle = "bounded"
 	Belief  Oracle = "belief" // no client believes that it holds a lock which the servers have taken from it
-	Reply   Oracle = "reply"  // clients are told what the log decided, and nothing else
+	Reply   Oracle = "reply"  // every answer to a client matches the outcome of the committed entries
 	// InForce checks that the cluster version never decreases, and that no member's log contains an entry that the
 	// member's binary can't read.
 	InForce Oracle = "version-in-force"
@@ -88,16 +88,16 @@ const (
 	// Encoding checks that encoded data decodes to the same value, and that a message which no correct member can have
 	// sent is refused.
 	Encoding  Oracle = "encoding"
-	Protocol  Oracle = "protocol"    // accepted for schedules and scripts that name it; it checks nothing
+	Protocol  Oracle = "protocol"    // checks nothing; exists because schedules and scripts may name it
 	Undecided Oracle = "undecided"   // the checks of the history finish within their budget of search steps
-	Liveness  Oracle = "liveness"    // after the healing every client is served
+	Liveness  Oracle = "liveness"    // every client is served after the faults have ended for a majority
 	Exercise  Oracle = "not-vacuous" // locks were granted
 	Harness   Oracle = "harness"     // the simulator itself works
 )
 
 // Guarantees is a value for Config.Judge that selects all oracles except TimeBound, Reason, Status and Encoding. It
 // also turns off the extra tests of the log on spare disks (the audits and drills in sim/README.md). The omitted checks
-// detect most bugs first and end the run, so with them a run does not show whether the bug would also break a
+// detect most bugs first and end the run, so while they are on, a run does not show whether a bug would also break a
 // guarantee.
 const Guarantees Oracle = "guarantees"
 

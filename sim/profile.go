@@ -5,7 +5,7 @@ import "time"
 // Profile is a kind of run.
 type Profile struct {
 	Name, Summary    string
-	Members, Clients int // the defaults
+	Members, Clients int // the default numbers of servers and clients
 	Duration         time.Duration
 }
 
