@@ -6,13 +6,13 @@ import (
 )
 
 // AtLeast keeps the lock taken for at least the duration atLeast after it is granted, even if it is unlocked or lost
-// earlier or its holder's machine dies. Use it to run a job that is scheduled on several machines on only one of them,
-// however short the job is. atLeast must be longer than the clock skew between the machines, and shorter than the job's
-// interval. Combine it with TryDo or TryLock: Do and Lock would wait until the minimum time is over, and then run the
-// job again.
+// earlier or its holder's machine dies. Use it if several machines start the same scheduled job and only one should run
+// it. Even if the job finishes quickly, a machine that starts a little later finds the lock taken. atLeast must be
+// longer than the clock skew between the machines, and shorter than the job's interval. Combine it with TryDo or
+// TryLock: Do and Lock would wait until the minimum time is over, and then run the job again.
 //
-// The duration needs a unit: AtLeast(30) is 30 nanoseconds. The client logs a warning if it is less than a millisecond
-// (see WithLogger).
+// The duration needs a unit: AtLeast(30) is 30 nanoseconds. The client logs a warning if the duration is less than a
+// millisecond (see WithLogger).
 //
 // Unlock still returns immediately. Until the minimum time is over, the lock keeps its token but has no holder: TryLock
 // reports it as busy and Lock waits, in this process as well as in others. Client.Release ends the minimum time early.

@@ -23,19 +23,23 @@ const maxCredentialFile = 8 << 10
 // The client uses the file's current content for each new connection and for each call that needs no session, so the
 // file may be replaced while locks are held. While the file is missing or unusable, the client keeps the last
 // credential and logs the problem (see WithLogger). If a server refuses a new credential, the client presents the
-// previous credential to that server for as long as the server accepts it. So you can change the file before the
-// servers have the new keys or secrets.
+// previous credential to that server for as long as the server accepts it. So you can put a new credential into the
+// file before the servers are configured to accept it.
 //
-// Without TLS, the credential is sent only to loopback addresses and Unix sockets. New therefore refuses an endpoint
-// that has any other address, or a host name other than localhost. Also, without TLS the client does not use the proxy
-// in HTTPS_PROXY.
+// Without TLS, the credential is sent only to loopback addresses and Unix sockets, and never through the proxy in
+// HTTPS_PROXY. So if TLS is not configured, New refuses every endpoint that is not a loopback address, localhost or a
+// Unix socket. New skips this check if you pass gRPC options with WithDialOptions, because those options may turn TLS
+// on. The client still checks each connection, and sends no credential over an unencrypted connection to another
+// machine.
 //
 // A session belongs to the identity that opened it. If the client has to reconnect and the file now has the credential
 // of another identity, the servers refuse the session's requests. Calls that are waiting for a lock in that session
-// fail at once, and the session is lost when its lease expires. If the original identity is restored before then, the
-// session keeps its locks, but can't acquire new ones. In both cases Do and the methods of Locks open a new session and
-// ask for the lock again. The exception is TryDo or TryLock with the option AtLeast: such a call returns the denial,
-// because its lock may already have been granted in the old session.
+// fail at once, and the session is lost when its lease expires. If you put the original identity's credential back
+// before the lease expires, the session keeps its locks, but can't acquire new ones.
+//
+// If the servers refuse a session because the identity has changed, Client.Do and the methods of Locks open a new
+// session and ask for the lock again. The exception is TryDo or TryLock with the option AtLeast. Such a call returns an
+// error that matches ErrDenied, because its lock may already have been granted in the old session.
 func WithCredentialFile(path string) Option {
 	return func(s *settings) { s.credentialPath = &path }
 }

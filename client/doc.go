@@ -6,10 +6,10 @@
 //		return store.Write(ctx, client.Token(ctx), ...)
 //	})
 //
-// [Client.Do] and [Client.TryDo] run a function while holding a lock. [Client.Locks] gives access to the lock itself,
-// for work that does not fit into one function. Do, TryDo and Locks open sessions as needed, and replace a session that
-// was lost. [Client.NewSession] opens a session that the application manages itself: if that session is lost, all its
-// locks are lost together and permanently.
+// [Client.Do] and [Client.TryDo] run a function while holding a lock. For work that does not fit into one function,
+// [Client.Locks] offers separate calls to lock and to unlock. Do, TryDo and Locks open sessions as needed, and replace
+// a session that was lost. [Client.NewSession] opens a session that the application manages itself: if that session is
+// lost, all its locks are lost together and permanently.
 //
 // # What holding a lock means
 //
@@ -57,11 +57,11 @@
 // shutting down often cancels its contexts before its deferred calls run. [Client.Close] waits for releases that are
 // still running in the background.
 //
-// If ctx has a deadline, the client asks the servers to remove the request from the queue a few round trips before that
-// deadline (wait_limit.go). The reason is that when a lock has more callers than it can serve, the first waiter is
-// always close to its deadline. Without the margin, most grants would go to callers that give up before the grant
-// reaches them. The option [MaxWait] limits the wait but not the work, so that the callers of such a lock have time
-// left for their work.
+// If the ctx of a Lock call has a deadline, the client asks the servers to remove the request from the queue a few
+// round trips before that deadline (wait_limit.go). The reason is that when a lock has more callers than it can serve,
+// the first waiter is always close to its deadline. If waiters stayed in the queue until their deadlines, most grants
+// would go to callers that give up before the grant reaches them. If the deadline also applies to the work that follows
+// the wait, use the option [MaxWait] to end the wait earlier, so that time is left for the work.
 //
 // Like a sync.Mutex, a Mutex is not reentrant. With an exclusive lock, goroutines exclude each other whether they share
 // one Mutex or use different ones with the same name.
@@ -73,23 +73,27 @@
 // lock was lost. [ErrUnknownOutcome] means that a request was sent but its result will never be known. If the servers
 // did grant a lock to that request, the lock is released when the session ends.
 //
-// If a call fails because its context is done, the error matches both ctx.Err() and context.Cause(ctx). The exception
-// is a cause that matches [ErrLostAfterWork]: such a cause describes the work of another call, so the error does not
-// match ErrLostAfterWork. As long as the context is not done, unreachable servers and leader changes cause no error:
-// the client follows the leader and retries each request with its original sequence number, so that no request is
-// executed twice.
+// If a call fails because its context is done, the error matches both ctx.Err() and context.Cause(ctx). There is one
+// exception. The cause may be the [ErrLostAfterWork] of another call, for example of one in the same errgroup. The
+// failed call's error then does not match ErrLostAfterWork, because that would claim that the failed call had done its
+// work.
+//
+// If a server is unreachable or the leader changes, the client finds the current leader and sends the request again.
+// Each request of a session keeps its sequence number when it is retried, so the servers never execute it twice. The
+// client retries until the context is done, the session is lost, or a time limit expires (see [WithServerTimeout] and
+// [MaxWait]).
 //
 // # How it works
 //
 // Package client/session is a state machine that makes all decisions about a session, and this package supplies its
 // network and its clock. An input for a session comes from the caller, from a connection's reader or from the session's
-// timer. The goroutine that has the input locks the session's mutex and runs one step of the state machine itself
-// (step.go). No other goroutine has to be woken, and no step waits for the network. Each endpoint in use has one
-// connection (link.go) with one stream (stream.go), which carries the calls of all sessions and batches concurrent
-// calls into one message. A stream runs over a framed connection, which uses lockd's own lightweight protocol
-// (framed.go). If the server does not support that protocol, the stream runs over gRPC (channel.go). Queries use gRPC.
-// After each step, the session publishes its state and the expiry of its lease as one value, which any goroutine can
-// compare with the clock.
+// timer. Whichever goroutine produces the input also processes it: that goroutine locks the session's mutex and runs
+// one step of the state machine (step.go). No other goroutine has to be woken, and no step waits for the network. Each
+// endpoint in use has one connection (link.go) with one stream (stream.go), which carries the calls of all sessions and
+// batches concurrent calls into one message. A stream runs over a framed connection, which uses lockd's own lightweight
+// protocol (framed.go). If the server does not support that protocol, the stream runs over gRPC (channel.go). Queries
+// use gRPC. After each step, the session publishes its state and the expiry of its lease as one value, which any
+// goroutine can compare with the clock.
 //
 // Every call that takes a lock runs the loop in acquire.go. The client has a local queue for each lock name, and a call
 // that is made through [Locks] joins that queue first (queue.go). This queue keeps the calls in order, and limits how
@@ -98,20 +102,20 @@
 //
 // # Finding the leader
 //
-// Commands go to the leader. Any other server refuses them and returns the address that the leader advertises. The
-// client connects to that address even if it is not one of the endpoints (leader.go). The server at that address must
-// identify itself before the client sends anything else. The reason is that in the client's network the address may
-// lead to a server of another cluster, and such a server would report the client's session as unknown. If the leader is
-// unreachable at its address, the client asks the server that refused the command to relay it, and periodically retries
-// the direct connection. One endpoint is therefore enough, even if it is a load balancer. If the server behind such an
-// endpoint knows no leader or does not answer, the client closes the connection and opens a new one, which may reach a
-// better server (connections.go).
+// Commands, which are the requests that change the cluster's state, go to the leader. Any other server refuses them and
+// returns the address that the leader advertises. The client connects to that address even if it is not one of the
+// endpoints (leader.go). The server at that address must identify itself before the client sends anything else. The
+// reason is that in the client's network the address may lead to a server of another cluster, and such a server would
+// report the client's session as unknown. If the leader is unreachable at its address, the client asks the server that
+// refused the command to relay it, and periodically retries the direct connection. One endpoint is therefore enough,
+// even if it is a load balancer. If the server behind such an endpoint knows no leader or does not answer, the client
+// closes the connection and opens a new one, which the load balancer may send to another server (connections.go).
 //
-// If a stream has unanswered requests and its server has been silent for 0.4 to 3.5 seconds, the client sends the
-// server a probe (probe.go). The longer the requests have already waited, the longer the silence that the client
-// tolerates. If the probe gets no answer, the sessions send their requests to the next server. That server either names
-// a new leader or, if it still follows the silent leader, relays the requests to that leader. A leader that is only
-// slow still answers the probe, so its clients stay with it.
+// If a stream has unanswered requests and its server has been silent for 0.4 to 3.5 seconds, the client sends a probe,
+// which is a request that a running server answers at once (probe.go). The longer the requests have already waited, the
+// longer the silence that the client tolerates. If the probe gets no answer, the sessions send their requests to the
+// next server. That server either names a new leader or, if it still follows the silent leader, relays the requests to
+// that leader. A leader that is only slow still answers the probe, so its clients stay with it.
 //
 // Go's timers do not advance while the machine is suspended. So no timer in this package runs for longer than a second,
 // and the context of an expired lease is canceled within a second after the machine resumes. Held does not depend on
@@ -119,7 +123,8 @@
 //
 // # What is left out
 //
-// While one Lock call of a session is waiting, the session can make at most 512 further requests. If you need more, use
-// a second session, or use [Client.Locks], which opens a second session automatically. The client has no service
-// discovery, and does not let the caller choose which server answers queries.
+// While one Lock call of a session is waiting, the session can make at most 512 further requests, because the servers
+// store only a limited number of answers for each session. If you need more, use a second session, or use
+// [Client.Locks], which opens a second session automatically. The client has no service discovery, and does not let the
+// caller choose which server answers queries.
 package client

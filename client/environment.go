@@ -14,16 +14,17 @@ import (
 	"lockd/internal/product/companion"
 )
 
-// FromEnvironment is like New, but finds the cluster in the same way as the lockd command. LOCKD_CONFIG is the path of
-// the lockd.yaml in a client directory (a directory with a client's settings, as written by lockd setup or lockd access
-// add). FromEnvironment reads the settings from the file lockd.json in the same directory. LOCKD_ENDPOINTS, LOCKD_TLS,
-// LOCKD_TLS_CA, LOCKD_TLS_CERT, LOCKD_TLS_KEY and LOCKD_CREDENTIAL_FILE each override one setting of that file, and
-// options override both the file and the variables. The option WithTLS replaces all TLS settings. An empty variable
-// counts as unset.
+// FromEnvironment is like New, but finds the cluster in the same way as the lockd command. The variable LOCKD_CONFIG is
+// the path of a client's lockd.yaml, as written by lockd setup or lockd access add. FromEnvironment does not read that
+// YAML file, but the file lockd.json in the same directory. LOCKD_ENDPOINTS, LOCKD_TLS, LOCKD_TLS_CA, LOCKD_TLS_CERT,
+// LOCKD_TLS_KEY and LOCKD_CREDENTIAL_FILE each override one setting of lockd.json, and the options passed to
+// FromEnvironment override both the file and the variables. The option WithTLS replaces all TLS settings. An empty
+// variable counts as unset.
 //
-// If no variable names a cluster, the client uses the addresses of lockd dev. But if LOCKD_CONFIG or LOCKD_URLS is set
-// and no gRPC endpoint is configured, FromEnvironment returns an error instead. These variables show that another
-// cluster is meant, and a lock from the wrong cluster would not exclude the clients of the right one.
+// If no variable names a cluster, the client connects to the local cluster that the command lockd dev runs. But if no
+// gRPC endpoint is configured although LOCKD_CONFIG or LOCKD_URLS (the addresses for HTTP clients) is set,
+// FromEnvironment returns an error instead. Either variable shows that you mean another cluster, and a lock from the
+// local cluster would not exclude that cluster's clients.
 func FromEnvironment(options ...Option) (*Client, error) {
 	found, err := readEnvironment()
 	if err != nil {

@@ -18,7 +18,8 @@ var (
 	// ErrBusy means that the lock has another holder and the caller chose not to wait. Every such error is a
 	// *RefusedError.
 	ErrBusy = errors.New("another client holds the lock")
-	// ErrTimedOut means that the caller's bounded wait timed out. Every such error is a *RefusedError.
+	// ErrTimedOut means that the lock was not granted within the time limit that the caller set for the wait, for
+	// example with MaxWait. Every such error is a *RefusedError.
 	ErrTimedOut = errors.New("the wait ran out")
 	// ErrLost means that the session has ended without the caller closing it, so none of its locks is held any more.
 	// The errors for the loss of a single lock (ErrRevoked, ErrReleasedByOthers) also match ErrLost.
@@ -36,8 +37,8 @@ var (
 	ErrRevoked error = lossError("the lock was revoked")
 	// ErrLostAfterWork means that the work function of Do or TryDo returned nil, but the lock was no longer held by
 	// then. The work has been done and must not be retried. The error also matches the reason why the lock ended, which
-	// is usually ErrLost. If calls of Do are nested, test the error of each call separately. If the outer work function
-	// returns the inner call's ErrLostAfterWork, the outer work has failed, so the outer call's error does not match
+	// is usually ErrLost. If calls of Do are nested, test the error of each call separately. An outer work function
+	// that returns the inner call's ErrLostAfterWork counts as failed. The outer call's error therefore does not match
 	// ErrLostAfterWork.
 	ErrLostAfterWork = errors.New("the work has succeeded, but its lock had ended")
 	// ErrDenied means that the servers' access rules do not allow the request: the client has presented no valid
@@ -115,9 +116,9 @@ func (e *RefusedError) Why() string {
 	return strings.ToLower(strings.ReplaceAll(word, "_", " "))
 }
 
-// Is reports whether the refusal matches target. A busy lock matches ErrBusy, a wait that timed out matches
-// ErrTimedOut, an unknown session matches ErrLost, a denial by the access rules matches ErrDenied, and a request that
-// needs a later cluster version than the one in force matches errors.ErrUnsupported.
+// Is reports whether the refusal matches target. The refusal matches ErrBusy if the lock was taken, ErrTimedOut if the
+// wait timed out, and ErrLost if the servers do not know the session. It matches ErrDenied if the access rules denied
+// the request, and errors.ErrUnsupported if the request needs a later cluster version than the current one.
 func (e *RefusedError) Is(target error) bool {
 	switch target {
 	case ErrBusy:
@@ -135,8 +136,8 @@ func (e *RefusedError) Is(target error) bool {
 }
 
 // OutOfTimeError reports that the caller's context was done, or a timeout of the client expired, before a server
-// answered. It wraps only the context's error. It does not wrap the errors in Trouble and Endpoints, because they say
-// nothing about the outcome of the request. If the servers kept refusing the request because a limit or a quota was
+// answered. It wraps the context's error. It does not wrap the errors in Trouble and Endpoints, because those errors
+// say nothing about the outcome of the request. If the servers kept refusing the request because a limit or a quota was
 // reached, the error message names that limit first.
 type OutOfTimeError struct {
 	Operation string // the operation and its subject, such as: release "film"

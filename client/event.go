@@ -14,10 +14,12 @@ type EventKind string
 // The kinds of events.
 const (
 	// EventReset says that a full listing of the current state follows, so forget all earlier events. Its Cause is
-	// "start" (the watch had no cursor), "behind" (events were missed) or "unknown_cursor".
+	// "start" (the watch had no cursor), "behind" (events were missed) or "unknown_cursor" (for example, the cursor is
+	// from another cluster).
 	EventReset EventKind = "reset"
 	// EventPresent is one item in the listing of the current state. It describes an existing grant, or a waiter if
-	// Token is zero. Events that change an item which was already listed may arrive before the listing is complete.
+	// Token is zero. If a grant or waiter changes after it was listed, the event for that change may arrive before the
+	// listing is complete.
 	EventPresent EventKind = "present"
 	// EventSynced says that the listing of the current state, which began with EventReset, is complete.
 	EventSynced EventKind = "synced"
@@ -35,7 +37,7 @@ const (
 	// (the time limit of AtMost was reached).
 	EventRevoked EventKind = "revoked"
 	// EventEnded says that the holder no longer has the lock. Its Cause is "released", "closed", "expired",
-	// "session_ended", "canceled", "forced" or "lease_over".
+	// "session_ended", "canceled", "forced" or "lease_over". docs/reference/events.md explains each cause.
 	EventEnded EventKind = "ended"
 	// EventFreed says that a lock which had stayed taken for its minimum hold time (see AtLeast) is now free. Its Cause
 	// is "minimum_over", "forced", "canceled" or "revoked".
@@ -45,9 +47,9 @@ const (
 // Event is one element of the sequence that Watch returns. Most events describe one grant or one waiter, which Name and
 // Place identify. EventReset, EventSynced and EventProgress describe the watch itself.
 //
-// To keep a copy of the state, use a map with the key (Name, Place). Clear the map at EventReset. Delete the key at
-// EventLeft, at EventFreed, and at an EventEnded whose Kept is false. Store all other events that have a Name. The copy
-// is complete once EventSynced has arrived.
+// To keep a local copy of the state of the watched locks, use a map with the key (Name, Place). Clear the map at
+// EventReset. Delete the key at EventLeft, at EventFreed, and at an EventEnded whose Kept is false. Store all other
+// events that have a Name. The copy is complete once EventSynced has arrived.
 type Event struct {
 	Kind  EventKind
 	Cause string // depends on Kind; later releases may add causes

@@ -42,10 +42,10 @@ type Grant struct {
 }
 
 // Grab acquires the lock name and leaves it held for options.TTL, counted from the end of the call, regardless of what
-// happens to this process. It is meant for scripts, and for work that is handed to another process. Renew extends the
-// lock and Release releases it. Grab opens a session for the lock, and renews that session only during the wait in the
-// queue. If Grab fails, any session or lock that it left on the servers expires within the TTL. Grab returns the same
-// errors as NewSession and Lock.
+// happens to this process. It is meant for scripts, and for work that is handed to another process. Call Renew to hold
+// the lock for longer, and Release to release it. Grab opens a session for the lock and renews it until Grab returns,
+// but not afterwards. If Grab fails, any session or lock that it left on the servers expires within the TTL. Grab
+// returns the same errors as NewSession and Lock.
 func (c *Client) Grab(ctx context.Context, name string, options GrabOptions) (Grant, error) {
 	opening := c.beginWait(ctx, name)
 	session, err := c.NewSession(ctx, options.TTL)

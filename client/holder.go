@@ -25,9 +25,9 @@ type Holder struct {
 	// which the lock remains unavailable.
 	Revocation *Revocation
 	// AlsoLost is how many other locks the holder may lose if this lock is revoked. Most holders lose only the revoked
-	// lock. But a client older than 0.3.0, or a holder that renews with Client.Renew, loses its whole session. Until a
-	// session's first renewal the servers can't tell which kind of holder it has, so they assume that the whole session
-	// would be lost. AlsoLost is set only for the oldest holder of a lock.
+	// lock. But if the holder's client is older than 0.3.0, or renews with Client.Renew, the holder loses its whole
+	// session. The servers learn from a session's renewals which case applies, so until the first renewal they assume
+	// that the whole session would be lost. AlsoLost is set only for the oldest holder of a lock.
 	AlsoLost int
 
 	Seats   int    // the number that the request passed to the option Seats, or zero without that option
@@ -46,8 +46,8 @@ func (c *Client) Holder(ctx context.Context, name string) (Holder, error) {
 }
 
 // Holders returns all holders of the lock name, the oldest first, or none if it is free. If the lock has many holders,
-// Holders reads them with several requests. A holder that acquires or releases the lock during the call may then be
-// listed or not.
+// Holders reads them with several requests. A client that acquires or releases the lock between those requests may or
+// may not be listed.
 func (c *Client) Holders(ctx context.Context, name string) ([]Holder, error) {
 	page, err := c.Show(ctx, server.Show{Name: name})
 	if page.Lock.Token != 0 && page.Lock.Shape == lockfsm.Exclusive {

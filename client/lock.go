@@ -88,13 +88,14 @@ func (l *Lock) ended() error { return l.grant.ended() }
 func (l *Lock) unlocked() bool { return l.done.Load() == nil }
 
 // LockAgain reacquires the lock if it was lost, and returns the new grant. The new grant replaces l, so unlock only the
-// new one. LockAgain waits like Locks.Lock and, with AtLeast, also until the minimum time of the lost grant is over.
-// While LockAgain waits, the caller still counts as a holder within this process (see Locks), so no other goroutine can
-// start to work in its place. If the grant was revoked, LockAgain does not release it, so the servers count the revoked
-// grant as a holder until its lease has expired. With a semaphore, the new grant may have a different seat.
+// new one. LockAgain waits for the lock as Locks.Lock does. If the lock was acquired with AtLeast, LockAgain also waits
+// until the minimum hold time of the lost grant is over. While LockAgain waits, the caller still counts as a holder
+// within this process (see Locks), so no other goroutine can start to work in its place. If the old grant was revoked,
+// LockAgain does not release it, so that grant keeps the lock (or its seat) taken until its lease has expired. With a
+// semaphore, the new grant may have a different seat.
 //
 // If LockAgain fails, the caller must still unlock l. If l is still held, LockAgain returns l. If l was already
-// unlocked, LockAgain returns ErrNotHeld. LockAgain must not be called concurrently.
+// unlocked, LockAgain returns ErrNotHeld. Do not call LockAgain on the same Lock from several goroutines at once.
 func (l *Lock) LockAgain(ctx context.Context) (*Lock, error) {
 	if l.unlocked() {
 		return nil, about("lock", l.Name(), ErrNotHeld)

@@ -12,19 +12,21 @@ import (
 	"lockd/server"
 )
 
-// DoAll is Locks.DoAll with the default options.
+// DoAll acquires all the named locks and calls work while holding them. It is short for c.Locks().DoAll, so its session
+// has the default TTL. See Locks.DoAll.
 func (c *Client) DoAll(ctx context.Context, names []string, work func(context.Context) error, options ...MutexOption) error {
 	return c.Locks().DoAll(ctx, names, work, options...)
 }
 
-// TryDoAll is Locks.TryDoAll with the default options.
+// TryDoAll is like DoAll, but does not wait for the locks. It is short for c.Locks().TryDoAll, so its session has the
+// default TTL. See Locks.TryDoAll.
 func (c *Client) TryDoAll(ctx context.Context, names []string, work func(context.Context) error, options ...MutexOption) error {
 	return c.Locks().TryDoAll(ctx, names, work, options...)
 }
 
 // DoAll is like Do for a set of locks, which it takes as LockAll does. The context passed to work carries their tokens
-// (see Tokens), and is canceled when any of them is lost. The remaining locks are released only after work has
-// returned.
+// (see Tokens), and is canceled when any of them is lost. If one lock is lost, DoAll keeps the other locks until work
+// has returned.
 func (l *Locks) DoAll(ctx context.Context, names []string, work func(context.Context) error, options ...MutexOption) error {
 	set, err := l.LockAll(ctx, names, options...)
 	if err != nil {
@@ -45,18 +47,18 @@ func (l *Locks) TryDoAll(ctx context.Context, names []string, work func(context.
 // LockAll is like Lock for 1 to 16 different names. The caller gets all locks or none. The locks are exclusive and have
 // no minimum or maximum hold time, so the only options are WithValue and MaxWait.
 //
-// The locks are taken in one session, in the byte order of their names, so sets never deadlock with each other. LockAll
-// holds the locks that it already has while it waits for the next one. If it loses one of these locks during the wait,
-// it releases the rest and starts again. If the servers refuse a lock because a limit or a quota is reached, LockAll
-// also releases its locks, and starts again after a backoff. But if the set has more locks than the caller's quota
-// allows, LockAll fails. Whenever LockAll fails, it releases the locks that it has acquired, as Unlock does. This may
-// take up to a second after ctx is done.
+// The locks are taken in one session, in the byte order of their names, so two calls of LockAll never deadlock with
+// each other. LockAll holds the locks that it already has while it waits for the next one. If it loses one of these
+// locks during the wait, it releases the rest and starts again. If the servers refuse a lock because a limit or a quota
+// is reached, LockAll also releases its locks, and starts again after a backoff. But if the set has more locks than the
+// caller's quota allows, LockAll fails. Whenever LockAll fails, it releases the locks that it has acquired, as Unlock
+// does. Because of these releases, LockAll may return up to a second after ctx is done.
 //
 // After the last lock is granted, LockAll asks the servers to confirm that it still holds the earlier locks. LockAll
 // fails if the confirmation takes longer than the limit of WithServerTimeout.
 //
-// AtLeast and AtMost are not allowed for a set, because their time would start to run when the first lock is granted,
-// while the caller still waits for the other locks and can't begin its work.
+// AtLeast and AtMost are not allowed for a set. The first lock's minimum or maximum hold time would start to run while
+// the caller still waits for the other locks and can't begin its work.
 func (l *Locks) LockAll(ctx context.Context, names []string, options ...MutexOption) (*LockSet, error) {
 	return l.lockAll(ctx, names, lockfsm.Forever, options)
 }

@@ -16,13 +16,13 @@ const DefaultTTL = 10 * time.Second
 //
 // Goroutines that share a Client get a lock in the order of their calls, and are served as fairly as separate clients
 // would be. For this purpose, up to 1,000 callers of one lock name each have their own request in the servers' queue.
-// Any further callers wait inside the process until they can join that queue. So do callers that the servers refuse
-// because a limit or a quota is reached.
+// Any further callers wait inside the process until they can join that queue. A caller also waits inside the process if
+// the servers refuse its request because a limit or a quota is reached.
 //
 // Among the goroutines that share a Client, a caller counts as a holder until it calls Unlock, even if its lock was
-// lost. So two of these goroutines never work under the same exclusive lock at once, a writer never works at the same
-// time as a reader, and a semaphore never has more working goroutines than seats. If the servers grant a lock to a
-// caller that would break one of these rules, the caller releases the lock, and queues again after the earlier holder
+// lost. So two of these goroutines never work under the same exclusive lock at once. Likewise, a writer never works at
+// the same time as a reader, and a semaphore never has more working goroutines than seats. If a grant from the servers
+// would break one of these rules, the client releases that grant, and asks for the lock again after the earlier holder
 // has called Unlock. The rules do not cover seat numbers: if a goroutine loses its seat, another goroutine may be
 // granted the same seat before the first one has called Unlock.
 //
@@ -54,12 +54,14 @@ func (c *Client) Locks(options ...LocksOption) *Locks {
 	return &Locks{client: c, pool: c.sessionPool(settings.ttl)}
 }
 
-// Do is Locks.Do with the default options.
+// Do acquires the lock name and calls work while holding it. It is short for c.Locks().Do, so its session has the
+// default TTL. See Locks.Do.
 func (c *Client) Do(ctx context.Context, name string, work func(context.Context) error, options ...MutexOption) error {
 	return c.Locks().Do(ctx, name, work, options...)
 }
 
-// TryDo is Locks.TryDo with the default options.
+// TryDo is like Do, but does not wait for the lock. It is short for c.Locks().TryDo, so its session has the default
+// TTL. See Locks.TryDo.
 func (c *Client) TryDo(ctx context.Context, name string, work func(context.Context) error, options ...MutexOption) error {
 	return c.Locks().TryDo(ctx, name, work, options...)
 }
@@ -69,9 +71,10 @@ func (c *Client) TryDo(ctx context.Context, name string, work func(context.Conte
 // releases the lock, even if ctx is done. If ctx has a deadline, pass the option MaxWait, so that the wait for the lock
 // does not use up the time for the work.
 //
-// Do returns the error of work. If the lock was lost before work returned, the error also matches ErrLost; if work
-// nevertheless returned nil, it matches ErrLostAfterWork too. Test for ErrLostAfterWork before retrying the work. If
-// work was not called, Do returns the error of Lock.
+// Do returns the error of work. If the lock was lost before work returned, the error also matches ErrLost. If the lock
+// was lost but work returned nil, Do returns an error that matches both ErrLost and ErrLostAfterWork. Test for
+// ErrLostAfterWork before retrying the work. If Do can't acquire the lock, it does not call work, and returns the same
+// errors as Locks.Lock.
 func (l *Locks) Do(ctx context.Context, name string, work func(context.Context) error, options ...MutexOption) error {
 	lock, err := l.Lock(ctx, name, options...)
 	if err != nil {
@@ -93,10 +96,12 @@ func (l *Locks) TryDo(ctx context.Context, name string, work func(context.Contex
 // Lock waits until the lock name is granted, ctx is done, or the limit of MaxWait is over. If the session is lost
 // during the wait, Lock queues again in a new session. It gives up if it can't open a session within the timeout of
 // WithServerTimeout. So if no server is reachable, Lock fails within that timeout plus the TTL. It returns the same
-// errors as NewSession and Mutex.Lock. If ctx is derived from the context of a lock with the same name, Lock fails
-// immediately, because the caller could end up waiting for itself. This rule also applies to semaphores and shared
-// locks: with such a ctx, a holder can't get a second seat or a second shared grant, and can't upgrade a shared lock to
-// an exclusive one.
+// errors as NewSession and Mutex.Lock.
+//
+// Lock fails immediately if ctx is derived from the context of a lock with the same name that this client has not
+// unlocked yet. An example is a call inside the work function of Do. Such a caller could end up waiting for itself.
+// This rule also applies to semaphores and shared locks: with such a ctx, a holder can't get a second seat or a second
+// shared grant, and can't upgrade a shared lock to an exclusive one.
 //
 // Call Unlock when the work is done, even if the lock was lost.
 func (l *Locks) Lock(ctx context.Context, name string, options ...MutexOption) (*Lock, error) {

@@ -13,9 +13,9 @@ import (
 // lock that is free is granted however short the limit is. Calls that don't wait, such as TryDo, ignore the option. A
 // limit of Forever means no limit.
 //
-// Use MaxWait if ctx has a deadline that also applies to the work. The lock always goes to the caller that has waited
-// longest. So if a lock has more callers than it can serve, then without MaxWait each caller gets the lock just before
-// its deadline, and has no time left for the work.
+// Use MaxWait if ctx has a deadline that also applies to the work. A lock goes to the caller that has waited longest.
+// If the lock has more callers than it can serve, that caller is usually close to its deadline. Without MaxWait, it
+// would get the lock with no time left for the work.
 //
 // The servers enforce the limit. If they don't answer, or keep refusing the request because a quota is used up, the
 // call fails about a second after the limit, with an *OutOfTimeError.

@@ -19,8 +19,8 @@ import (
 // another client revokes goroutine A's lock or releases it by its token, and goroutine B then locks the Mutex. When A
 // later calls Unlock, it may release B's lock. The Lock that Locks returns does not have this problem.
 //
-// A Mutex has one grant at a time. With Seats or Shared, use one Mutex for each holder, because Lock then fails if the
-// same Mutex is already held or another call is waiting for it.
+// A Mutex has one grant at a time. With the option Seats or Shared, Lock fails if the same Mutex is already held or
+// another call is waiting for it. So give each holder of a semaphore or a shared lock its own Mutex.
 type Mutex struct {
 	session *Session
 	name    string
@@ -69,15 +69,16 @@ func (m *Mutex) Name() string { return m.name }
 //
 // If ctx has a deadline, the servers remove the request from the queue a few round trips before the deadline. This
 // keeps a lock with a long queue from being granted to callers that are about to give up. Lock still returns only at
-// the deadline. If the request joined the queue late because a quota was used up, it may stay in the queue until the
-// deadline.
+// the deadline. If the servers at first refused the request because a quota was used up, and queued it only later, the
+// request may stay in the queue until the deadline.
 func (m *Mutex) Lock(ctx context.Context) error { return m.acquire(ctx, lockfsm.Forever) }
 
 // TryLock is like Lock, but does not wait. If the lock has another holder, the error matches ErrBusy.
 func (m *Mutex) TryLock(ctx context.Context) error { return m.acquire(ctx, lockfsm.NoWait) }
 
-// LockWithin is like Lock, but stays in the queue for at most wait, measured by the servers' clock. After that, the
-// error matches ErrTimedOut and the request has certainly left the queue. A canceled context gives no such guarantee.
+// LockWithin is like Lock, but stays in the queue for at most wait, measured by the servers' clock. If the lock is not
+// granted in that time, the error matches ErrTimedOut, and the request has certainly left the queue. In contrast, if a
+// call returns because its context is done, its request may still be in the queue.
 func (m *Mutex) LockWithin(ctx context.Context, wait time.Duration) error {
 	if wait <= 0 {
 		return m.TryLock(ctx)
@@ -143,13 +144,15 @@ func (m *Mutex) outcome(operation string, event session.Event) error {
 }
 
 // Unlock releases the lock and returns when the servers have answered. Held returns false from the start of the call,
-// whatever the servers answer. If ctx is done first, or was already done, Unlock gives the servers one second in total,
-// then returns the context's error and continues in the background.
+// whatever the servers answer. If ctx is done before the servers answer, Unlock still waits until one second has passed
+// since the start of the call. If there is no answer by then, Unlock returns the context's error, and the release
+// continues in the background.
 //
 // The other possible errors are ErrNotHeld if the lock was not held, ErrLost if it was already lost, ErrClosed if
-// closing the session released it, and a *RefusedError if another client released it by its token. Unlock may miss such
-// a release by another client, but only if two things coincide: this client had to retry the unlock request, and a Lock
-// call of the same session was still waiting after more than a thousand later requests.
+// closing the session released it, and a *RefusedError if another client released it by its token. In one rare case,
+// Unlock may not report a release by another client. Two conditions must both be met for that. The session has made
+// more than a thousand requests since the start of a Lock call that is still waiting, and the client has to retry the
+// unlock request.
 //
 // If the lock was revoked, the error matches ErrRevoked. Unlock then lets the servers grant the lock to the next waiter
 // without waiting for the lease to expire.
@@ -204,9 +207,10 @@ func (m *Mutex) Seat() int {
 	return 0
 }
 
-// Place returns the place of the latest grant, which is the position of the granted request in the servers' log. It
-// returns zero before the first grant and after Unlock. Requests for one lock are granted in the order of their places.
-// The holders of a shared lock all have the same token, so the place is what identifies each of them.
+// Place returns the queue number (the place) of the request that was granted most recently. This number is the position
+// of the request in the servers' log. It returns zero before the first grant and after Unlock. Requests for one lock
+// are granted in the order of their places. The holders of a shared lock all have the same token, so the place is what
+// identifies each of them.
 func (m *Mutex) Place() uint64 {
 	if g := m.grant.Load(); g != nil {
 		return g.place
@@ -215,9 +219,10 @@ func (m *Mutex) Place() uint64 {
 }
 
 // Held reports whether the lock is held now, according to the local clock. It becomes false before another client can
-// be granted the lock. One exception is a virtual machine that its host has paused, because no clock in the guest
-// counts the pause. The other is a lock that another client frees by force, with Client.Release, Client.CloseSession or
-// RevokeOptions.Now. Held never blocks and sends no request.
+// be granted the lock, with two exceptions. Held may stay true for too long if the process runs in a virtual machine
+// that its host has paused, because no clock in the guest counts the pause. It may also stay true if another client
+// frees the lock by force, with Client.Release, Client.CloseSession or RevokeOptions.Now. Held never blocks and sends
+// no request.
 func (m *Mutex) Held() bool {
 	g := m.grant.Load()
 	return g != nil && g.held()
@@ -225,8 +230,8 @@ func (m *Mutex) Held() bool {
 
 // Context returns a context that is canceled when the lock is no longer held. Its cause matches ErrLost if the session
 // or the lock was lost, ErrClosed if the caller closed the session, and context.Canceled after Unlock. After a
-// revocation it is a *RevokedError. If the lock is not held, the context is already canceled with the cause
-// ErrNotHeld.
+// revocation, the cause is a *RevokedError. If the Mutex is not locked when you call Context, the context is already
+// canceled with the cause ErrNotHeld.
 func (m *Mutex) Context() context.Context {
 	if g := m.grant.Load(); g != nil {
 		return g.context()

@@ -19,16 +19,17 @@ type Observation struct {
 
 	// Outcome is "granted", "busy", "canceled" or "failed" for a wait, and "released" or "lost" for a hold. If a wait
 	// ends because its context is canceled or reaches its deadline, the outcome is "canceled". But if the deadline
-	// passes and the error is an *OutOfTimeError, the outcome is "failed".
+	// passes because the servers did not answer or kept refusing the request (the call returns an *OutOfTimeError), the
+	// outcome is "failed".
 	Outcome string
 
 	Start    time.Time
 	Duration time.Duration // how long the wait or the hold lasted; a hold ends when Unlock is called
 }
 
-// WithObserver makes the client call observe when a call that asks for a lock returns, and when that lock is unlocked.
-// If a lock is never unlocked, as with Grab, observe is called only for the wait. The ctx passed to observe has the
-// values of the context of the call that asked for the lock, but is never canceled.
+// WithObserver makes the client call observe at two points: when the call that asks for the lock returns, and when the
+// lock is unlocked. If a lock is never unlocked, as with Grab, observe is called only for the wait. The ctx passed to
+// observe carries the same values as the context with which the caller asked for the lock, but it is never canceled.
 //
 // observe runs in the caller's goroutine, so it must be safe for concurrent use. A slow observe delays that caller, but
 // the client keeps renewing the caller's lock in the meantime. If observe panics, the client logs the panic, and the

@@ -82,15 +82,16 @@ func WithOwner(owner string) Option {
 }
 
 // WithDrift sets the maximum rate error of the client's and the servers' clocks, from 1 to 500,000 parts per million.
-// The client relies on a lease for TTL·(1−drift)/(1+drift). The default is 1,000, which is one millisecond per second.
+// The default is 1,000, which is one millisecond per second. To allow for this error, the client treats its lease as
+// shorter than the TTL: it uses TTL·(1−drift)/(1+drift), where drift is partsPerMillion/1,000,000.
 func WithDrift(partsPerMillion int) Option {
 	return func(s *settings) { s.drift = int64(partsPerMillion) }
 }
 
-// WithLogger logs broken connections, lost sessions, problems with the files of certificates and credentials, and
-// requests that are retried because a server is overloaded, has a full disk or does not accept the credential. By
-// default these are not logged. A warning about a duration that seems to lack its unit, as in AtLeast(30), goes to this
-// logger, or to slog.Default if none is set.
+// WithLogger makes the client log broken connections, lost sessions, and problems with the files of certificates and
+// credentials. The client also logs requests that it retries because a server is overloaded, has a full disk or does
+// not accept the credential. Without this option, none of these events is logged. A warning about a duration that seems
+// to lack its unit, as in AtLeast(30), goes to this logger, or to slog.Default if none is set.
 func WithLogger(logger *slog.Logger) Option {
 	return func(s *settings) { s.logger, s.ownLogger = logger, logger }
 }
@@ -100,10 +101,10 @@ const defaultServerTimeout = 10 * time.Second
 
 // WithServerTimeout limits how long NewSession, Locks.TryDo and Locks.TryLock wait for servers that are unreachable or
 // have no leader. Do and Lock can't distinguish an outage from a long queue until their session is lost, which takes up
-// to one TTL. So during an outage they fail within limit plus the TTL. The option does not limit the wait for another
-// holder. By default, NewSession waits until its context is done, and the other calls use a limit of ten seconds. The
-// limit also applies to the last step of DoAll and LockAll, in which the servers confirm that all locks of the set are
-// still held.
+// to one TTL. So during an outage, Do and Lock fail after at most limit plus one TTL. The option does not limit the
+// wait for another holder. By default, NewSession waits until its context is done, and the other calls use a limit of
+// ten seconds. The limit also applies to the last step of DoAll and LockAll, in which the servers confirm that all
+// locks of the set are still held.
 func WithServerTimeout(limit time.Duration) Option {
 	return func(s *settings) { s.timeout = limit }
 }

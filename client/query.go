@@ -25,10 +25,11 @@ import (
 type CheckOption func(*server.Check)
 
 // ByLease lets the leader answer a Check without first confirming with the other servers that it is still the leader.
-// The leader relies on its leader lease instead, which is the time during which no other leader can be elected. This
-// saves a round trip between the servers. The Lease field of the other queries has the same effect. The answer is
-// reliable as long as no server's clock drifts by more than 0.1 %. The clock of a virtual machine breaks this limit
-// when the host pauses the machine. Queries without this option do not depend on clocks.
+// This saves a round trip between the servers. The leader relies instead on its leader lease, a period in which no
+// other leader can be elected. For Show, List and Sessions, set the Lease field of the request to get the same effect.
+// The answer is reliable as long as no server's clock drifts by more than 0.1 %. If a server runs in a virtual machine
+// and the host pauses that machine, the server's clock drifts by more than that. Queries without this option do not
+// depend on clocks.
 func ByLease() CheckOption { return func(check *server.Check) { check.Lease = true } }
 
 // Check asks the servers whether the lock name is currently held with the given fencing token.
@@ -40,7 +41,7 @@ func (c *Client) Check(ctx context.Context, name string, token uint64, options .
 	return query[server.Checked](ctx, c, "check", name, check)
 }
 
-// Show returns one lock, and a page of its holders and of its queue.
+// Show returns the state of the lock page.Name, with one page of its holders and one page of its waiters.
 func (c *Client) Show(ctx context.Context, page server.Show) (server.Shown, error) {
 	return query[server.Shown](ctx, c, "show", page.Name, page)
 }
@@ -61,8 +62,8 @@ const transferTimeout = time.Minute
 
 // Transfer transfers leadership to the member whose ID is to, or to the most suitable member if to is zero. It returns
 // the ID of the new leader. If the chosen member does not answer the leader, the transfer is refused. Writes pause
-// during a transfer, so the client does not retry a transfer that may already have begun. In that case the error
-// matches ErrUnknownOutcome.
+// during a transfer, so the client does not retry a transfer that may already have begun. If the client can't tell
+// whether the transfer has begun, the error matches ErrUnknownOutcome.
 func (c *Client) Transfer(ctx context.Context, to uint64) (leader uint64, err error) {
 	u := c.newCall("transfer-leader", "", &lockdv1.TransferLeaderRequest{To: to})
 	u.timeout, u.unrepeatable = transferTimeout, true
@@ -79,19 +80,19 @@ func (c *Client) ChangeMembers(ctx context.Context, change server.ChangeMembers)
 }
 
 // Init bootstraps a cluster whose initial members are running and waiting to be initialized, and returns when the
-// cluster has a leader. If the cluster replaces an earlier one, set above to any token that the earlier cluster
-// granted: the new cluster's tokens are then higher than all tokens of the earlier cluster. Otherwise pass zero. In a
-// cluster that is already bootstrapped, Init changes nothing. Every token that the cluster grants after the call is
-// higher than the result last.
+// cluster has a leader. If the cluster replaces an earlier one, pass any token that the earlier cluster granted as the
+// parameter above. The new cluster's tokens are then higher than all tokens of the earlier cluster. If there was no
+// earlier cluster, pass zero. In a cluster that is already bootstrapped, Init changes nothing. Init returns a number,
+// last, that is lower than every token that the cluster grants after the call.
 func (c *Client) Init(ctx context.Context, above uint64) (last uint64, err error) {
 	answer, err := query[server.Initialized](ctx, c, "init", "", server.Init{Above: lockfsm.Token(above)})
 	return uint64(answer.Last), err
 }
 
-// DisableRules allows members that have no access rules to serve clients again. Once a cluster has enforced access
-// rules, such members refuse clients until DisableRules is called. The call succeeds only if the leader's rules are in
-// report-only mode. The rules must also give the caller the right to manage the cluster: this right is checked even in
-// report-only mode.
+// DisableRules ends the cluster's requirement that every member has access rules. Once a cluster has enforced access
+// rules, a member that is started without rules refuses clients until DisableRules is called. The call succeeds only if
+// the leader's rules are in report-only mode, in which violations are reported but not refused. The rules must also
+// give the caller the right to manage the cluster: this right is checked even in report-only mode.
 func (c *Client) DisableRules(ctx context.Context) error {
 	_, err := c.ask(ctx, "disable access rules", "", &lockdv1.DisableRulesRequest{})
 	return c.explainUnsupported(ctx, err, "the call", lockfsm.AccessVersion)
@@ -116,26 +117,26 @@ func (c *Client) CloseSession(ctx context.Context, session uint64) error {
 	return err
 }
 
-// Release releases the lock name if it is held with the given token, regardless of who holds it. If the reply to a
-// first attempt is lost and the servers refuse the retry, usually because the token is stale by then, the error is
-// ErrUnknownOutcome: the first attempt may have released the lock. To take a lock from a holder that may still be
-// working, use Revoke.
+// Release releases the lock name if it is held with the given token, regardless of who holds it. If the reply is lost,
+// the client retries the request, and the servers may refuse the retry, usually because the token is stale by then. The
+// error is then ErrUnknownOutcome, because the first attempt may have released the lock. To take a lock from a holder
+// that may still be working, use Revoke.
 //
 // Release can't release a shared lock, because all its holders have the same token. Use ReleaseAt to select one holder.
 func (c *Client) Release(ctx context.Context, name string, token uint64) error {
 	return c.ReleaseAt(ctx, name, token, 0)
 }
 
-// ReleaseAt is like Release, but place selects one holder of the lock. Take its value from Grant.Place or Holder.Place.
-// The value may be zero unless the lock is shared.
+// ReleaseAt is like Release, but place selects one holder of the lock. Take place from Grant.Place or Holder.Place. A
+// shared lock requires a place; for any other lock, you may pass zero.
 func (c *Client) ReleaseAt(ctx context.Context, name string, token, place uint64) error {
 	_, err := c.ask(ctx, "release", name, &lockdv1.ReleaseRequest{Name: name, Token: token, Place: place})
 	return err
 }
 
-// Status returns how the server at endpoint sees itself and the cluster. Status does not retry, with one exception: if
-// the server does not accept the client's credential or certificate, and that credential or certificate may have
-// changed since, Status asks a second time.
+// Status returns how the server at endpoint sees itself and the cluster. Status does not retry, with one exception. If
+// the server rejects the client's credential or certificate, and the client may have a different one to present, Status
+// asks a second time.
 func (c *Client) Status(ctx context.Context, endpoint string) (server.Inspected, error) {
 	at := slices.Index(c.endpoints, strings.TrimSpace(endpoint))
 	if at < 0 {

@@ -16,8 +16,8 @@ import (
 // AtMost revokes the grant when it has lasted for the duration atMost, so that a job which hangs while its process
 // keeps renewing does not block other clients for ever. The holder is notified in the same way as after Client.Revoke:
 // the lock's context is canceled with a *RevokedError. The lock goes to the next waiter when the holder unlocks it, and
-// at the latest one TTL after the revocation. Zero means no maximum time. Otherwise atMost must not be less than the
-// duration of AtLeast.
+// at the latest one TTL after the revocation. Zero means no maximum time. If you also pass AtLeast, a nonzero atMost
+// must not be less than the duration of AtLeast.
 //
 // A client learns of a revocation from the answer to a renewal. It sends a renewal as soon as atMost has passed, so it
 // usually learns of the revocation at once. If a leader election has delayed the revocation, the client learns of it at
@@ -53,19 +53,19 @@ type Revoked struct {
 	// Left is the maximum time for which the lock remains unavailable, not counting any time in which the cluster has
 	// no leader. Zero means that the lock is already free or has gone to the next waiter.
 	Left time.Duration
-	// Place identifies the revoked holder of a semaphore or a shared lock. It is set if the caller passed
-	// RevokeOptions.Place, or if the call looked up the holder itself.
+	// Place identifies the revoked holder of a semaphore or a shared lock. It is zero if Revoke was called with
+	// RevokeOptions.Token but without RevokeOptions.Place, because Revoke then does not look up the holder.
 	Place uint64
 }
 
-// Revoke takes the lock name from its holder, safely: the lock stays unavailable until the holder has stopped its work
-// and unlocked it, or until the lease that the holder was promised has run out. The holder learns of the revocation at
-// its next renewal. Revoke returns without waiting for the holder.
+// Revoke takes the lock name from its holder, and gives the holder time to stop its work. The lock stays unavailable
+// until the holder has unlocked it, or until the holder's current lease has expired. The holder learns of the
+// revocation at its next renewal. Revoke returns without waiting for the holder.
 //
-// Revoke affects one grant and never a later one, however often the request is retried. To see the consequences first,
-// call Holder: its AlsoLost says how many other locks the holder may lose. Then pass the holder's Token in options, so
-// that Revoke affects only the grant that you looked at. If the lock has several holders and options selects none of
-// them, the error is a *RefusedError: see RevokeAll.
+// Revoke affects one grant and never a later one, however often the request is retried. To see what a revocation would
+// do, call Client.Holder first: the field AlsoLost of the result says how many other locks the holder may lose. Then
+// pass the holder's Token in options, so that Revoke affects only the grant that you looked at. If the lock has several
+// holders and options selects none of them, the error is a *RefusedError. To revoke all holders, use RevokeAll.
 //
 // If options.Token is zero and the lock is free, the error matches ErrNotHeld. Until all members of the cluster support
 // revocations, the error matches errors.ErrUnsupported and names the members that are too old or have not been heard

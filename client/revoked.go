@@ -41,8 +41,8 @@ func revocationOf(r *lockfsm.Revocation) *Revocation {
 	return &Revocation{By: r.By, Reason: r.Reason, AtMost: r.AtMost}
 }
 
-// RevokedError reports that a grant was revoked. It matches ErrRevoked and ErrLost. It is the cause of the lock's
-// context, and is wrapped by the errors of Do, Unlock and Renew.
+// RevokedError reports that a grant was revoked. It matches ErrRevoked and ErrLost. After a revocation, context.Cause
+// of the lock's context returns a *RevokedError, and the errors of Do, Unlock and Renew wrap one.
 type RevokedError struct {
 	Name       string // the name of the lock
 	Token      uint64 // the fencing token of the revoked grant

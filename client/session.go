@@ -213,10 +213,11 @@ func (s *Session) reason() error {
 }
 
 // Close closes the session, and the servers grant its locks to the next waiters. It returns when the servers have
-// confirmed this or the lease has expired. If ctx is done first, or was already done, Close gives the servers one
-// second in total and then continues in the background. It is safe to call Close again. It returns ErrLost if the
-// session was already lost, ErrDenied if the servers deny the request, or the context's error. Close also lets the
-// servers grant the session's revoked locks to the next waiters, so stop all work before you call it.
+// confirmed this or the lease has expired. If ctx is done before that, Close still waits until one second has passed
+// since the start of the call, and then returns and continues in the background. It is safe to call Close again. It
+// returns ErrLost if the session was already lost, ErrDenied if the servers deny the request, and the context's error
+// if it stops waiting for the answer. Close also lets the servers grant the session's revoked locks to the next
+// waiters, so stop all work before you call it.
 func (s *Session) Close(ctx context.Context) error {
 	grace := time.NewTimer(answerGrace)
 	defer grace.Stop()
@@ -245,9 +246,9 @@ func (s *Session) closeError() error {
 }
 
 // Orphan stops renewing the session without closing it. The servers keep the session and its locks for one more TTL,
-// counted from this call, so each lock becomes a time-limited lock that is identified by its token. In this process the
-// session counts as closed, and pending requests are dropped. If Orphan returns an error, nothing has changed. It
-// fails with a *RevokedError if a lock was revoked and is not unlocked yet.
+// counted from this call. To release one of the locks earlier, pass its token to Client.Release. In this process the
+// session counts as closed, and pending requests are dropped. If Orphan returns an error, nothing has changed. It fails
+// with a *RevokedError if a lock was revoked and is not unlocked yet.
 func (s *Session) Orphan(ctx context.Context) error {
 	if err := s.Err(); err != nil {
 		return err

@@ -45,8 +45,9 @@ func (s *LockSet) Left() time.Duration {
 	return 0
 }
 
-// Context returns a context that is canceled as soon as one of the locks is no longer held, with that lock's cause (see
-// Mutex.Context). It carries the tokens: see Tokens.
+// Context returns a context that is canceled as soon as one of the locks is no longer held. The context's cause says
+// why that lock ended (see Mutex.Context). The context also carries the fencing tokens of the locks (see the function
+// Tokens).
 func (s *LockSet) Context() context.Context {
 	return context.WithValue(&leaseContext{s.ctx, s, s.cancel}, lockKey{}, s.parts[0])
 }

@@ -13,8 +13,8 @@ import (
 // holder's token, and then reject the lower tokens of all other holders.
 //
 // Callers may pass different values of n. A caller gets a seat only if the number of holders is less than its own n,
-// and also less than the n of every current holder. Exclusive and shared requests for the name wait until all seats are
-// free, and later requests wait behind them.
+// and also less than the n of every current holder. A request for the same name as an exclusive or a shared lock waits
+// until all seats are free. Later requests, including those for a seat, wait behind that request.
 //
 // All members of the cluster must support this option. Otherwise the error matches errors.ErrUnsupported and names the
 // members that are too old or have not been heard from.
@@ -22,10 +22,11 @@ func Seats(n int) MutexOption { return withShape(lockfsm.Seats(n)) }
 
 // Shared asks for a shared lock, which any number of callers with this option can hold together. It is the read side of
 // a reader-writer lock. A writer asks for the same name without the option. A reader waits behind a waiting writer.
-// Readers that hold the lock together have the same token, so a resource should check that token as a shared read (see
-// fence.Guard.ReadShared). A reader can't upgrade its lock: it has to unlock first.
+// Readers that hold the lock together have the same token, so the resource needs a check that admits several reads with
+// one token at the same time, such as fence.Guard.ReadShared. A reader can't upgrade its lock: it has to unlock first.
 //
-// Shared can't be combined with Seats. All members of the cluster must support it, as for Seats.
+// Shared can't be combined with Seats. All members of the cluster must support Shared; otherwise the error matches
+// errors.ErrUnsupported.
 func Shared() MutexOption { return withShape(lockfsm.Shared) }
 
 // withShape leaves a shape that is refused if options contradict each other.
