@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// Calibrate tests the checkers. For each way in which a lock or its resource can fail, it has one small broken history,
-// which must fail, and a correct variant, which must pass. If a verdict is wrong, Calibrate returns an error that names
-// the first such history. Calibrate takes a few milliseconds. Run it before you trust a verdict.
+// Calibrate tests the checkers. For each way in which a lock or its resource can fail, Calibrate checks two small
+// histories: a broken one, which must fail, and a correct variant, which must pass. If a verdict is wrong, Calibrate
+// returns an error that names the first such history. Calibrate takes a few milliseconds. Run it before you trust a
+// verdict.
 func Calibrate() error {
 	for _, c := range slices.Concat(calibrations, shapeCalibrations) {
 		if err := c.check(); err != nil {

@@ -5,8 +5,8 @@ import "time"
 // History holds the calls that the clients of a lock service made, and the answers that they received.
 type History struct {
 	// Drift and Slack say how far the service's clocks may run ahead of true time. Drift is the maximum rate error in
-	// parts per million, and Slack is the maximum sum of all forward jumps. A session may expire before the end of its
-	// TTL only by as much as these two errors explain.
+	// parts per million, and Slack is the maximum sum of all forward jumps. A fast clock makes sessions expire early,
+	// so the checker accepts an early expiry as long as Drift and Slack can account for it.
 	Drift int64
 	Slack time.Duration
 	// Operations may be in any order.
@@ -51,7 +51,7 @@ type Operation struct {
 	Client  int32
 	Lock    string // Acquire, Release, Check, Read, Write
 	Session uint64 // Renew, Close, Acquire, Release; for an Open, the session that the answer names
-	// Token is what an Acquire was granted, and what a Release, Check, Read or Write presents.
+	// Token is the fencing token that an Acquire was granted, or that a Release, Check, Read or Write presents.
 	Token uint64
 	// Current is the token under which the lock was held when the answer was decided, or zero if the lock was free.
 	// Tells reports whether the answer included this information; if Tells is false, Current is ignored.
@@ -66,7 +66,7 @@ type Operation struct {
 	// AtLeast is the minimum time that an Acquire asks for: the lock stays taken for this duration after the grant,
 	// even if a session releases it earlier or the holder's session ends. Zero means no minimum time.
 	AtLeast time.Duration
-	// Seats is set if an Acquire asks for a seat (a permit) of a semaphore, and is the maximum number of holders.
+	// Seats is the maximum number of holders, and is set only if an Acquire asks for a seat (a permit) of a semaphore.
 	// Shared is set if an Acquire asks for a shared grant. If neither is set, the Acquire is exclusive. Shared is also
 	// set on a Read by a client that holds the lock in shared mode.
 	Seats  int
@@ -96,7 +96,8 @@ const Never = ^uint64(0)
 // Kind is the operation that a client called.
 type Kind uint8
 
-// The kinds. Reads and writes go to the resource that a lock protects, all others to the lock service.
+// These are the kinds of operation. Read and Write are calls to the resource that a lock protects. All other kinds are
+// calls to the lock service.
 const (
 	Open    Kind = iota + 1 // opens a session
 	Renew                   // renews a session for its whole TTL
@@ -120,7 +121,7 @@ const (
 	// Refused means that the operation failed and will never take effect: the lock was busy, the wait timed out, the
 	// token was stale or the session was unknown. For a Check it means that the lock is not held under the token.
 	Refused
-	Rejected // not executed: the answer says nothing about the lock
+	Rejected // the service did not execute the operation, and the answer says nothing about the lock
 	// Inconclusive means that a Release, Close or Renew has finished, but its answer does not show whether it had an
 	// effect.
 	Inconclusive

@@ -9,10 +9,10 @@ const (
 	// each point at every step, which amounts to a few megabytes at this limit. An operation has at most two points.
 	MaxSearchPoints = 4000
 	// MaxSearchOverlaps is the largest number of pairs of points with overlapping intervals that a lock may have and
-	// still be searched. At every step, the search tries all points whose intervals include the current moment. So the
-	// number of pairs is about the number of tries that the search needs if it never backtracks, and the more points
-	// overlap, the more often it backtracks. A lock that a dozen clients use for a minute has a few thousand pairs. A
-	// lock with a thousand waiting clients has hundreds of thousands.
+	// still be searched. At every step, the search tries all points whose intervals include the current moment. So if
+	// the search never backtracks, it needs about as many tries as there are pairs. The more points overlap, the more
+	// often it backtracks. A lock that a dozen clients use for a minute has a few thousand pairs. A lock with a
+	// thousand waiting clients has hundreds of thousands.
 	MaxSearchOverlaps = 50_000
 )
 

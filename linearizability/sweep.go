@@ -15,10 +15,11 @@ import (
 // Each answer puts bounds on these moments. Below, c is the moment of the operation's call and r is the moment of its
 // return. "grant t" and "end t" are the moments at which the grant with token t begins and ends.
 //
-//   - A successful Acquire puts its grant between c and r. A successful Release puts the end of its token's grant
-//     between c and r. If a grant has no successful Release, its end has a lower bound: the call of a Release or Close
-//     that may have been executed, or the earliest possible expiry of the session, whichever comes first.
-//   - "The lock is held under token t" is possible if and only if grant t < r and c < end t.
+//   - If an Acquire was granted token t, grant t lies between c and r. If a Release of token t succeeded, end t lies
+//     between c and r, unless a minimum time keeps the lock taken. If no Release of token t succeeded, end t has a
+//     lower bound. That bound is the call of a Release or Close that may have been executed, or the earliest possible
+//     expiry of the session, whichever comes first.
+//   - The observation "the lock is held under token t" is possible if and only if grant t < r and c < end t.
 //   - "The grant of token t has ended" is possible if and only if end t < r.
 //   - "The lock is not held under token t" is possible if and only if c < grant t or end t < r. If the lower bound of
 //     end t is after r, the sweep adds the bound c < grant t. Otherwise no bound is needed, because the sweep sets
@@ -37,14 +38,15 @@ import (
 // the lock as free, and returned before end k+1. Then the observation must lie before grant k+1, so the sweep moves
 // grant k+1 after that operation's c. This does not delay end k+1, since c comes before r, and r comes before end k+1.
 // If the earliest time for a moment is not before the moment's upper bound, no solution exists: the operation that
-// delays the moment contradicts the operation that sets the upper bound. Hence the sweep is exact.
+// delays the moment contradicts the operation that sets the upper bound. Hence the sweep fails a history if and only if
+// no solution exists.
 //
 // Some violations do not depend on timing, and are detected before the sweep starts: a token is granted twice or
 // released twice, a token belongs to no Acquire, or an answer contradicts itself.
 //
 // All shared grants with the same token count as one grant in the chain (periods.go). The grants of a semaphore
-// overlap, so a variant of the sweep checks them. Its cost for each grant is proportional to the number of holders
-// (seat_sweep.go).
+// overlap, so a variant of the sweep checks them. That variant's cost for each grant is proportional to the number of
+// holders (seat_sweep.go).
 func Sweep(h *History) Verdict { return judgeViews(h, sweepLocks) }
 
 func sweepLocks(h *History) Verdict {

@@ -18,7 +18,7 @@ func (r Result) String() string { return [...]string{"unknown", "pass", "fail"}[
 type Verdict struct {
 	Result    Result
 	Violation *Violation // nil unless Result is Fail
-	Steps     int        // steps of the lock model in porcupine's search
+	Steps     int        // number of model steps that porcupine's search has used from its budget
 	Keys      int        // number of locks
 	// Skipped is the number of locks that only the sweep has checked, because they exceed MaxSearchPoints or
 	// MaxSearchOverlaps.
@@ -32,7 +32,7 @@ type Verdict struct {
 // Violation says which rule was broken, and by which operations.
 type Violation struct {
 	Oracle  Oracle
-	Message string // one sentence; for a history that Load has read, several lines
+	Message string // describes the violation in one sentence, or in several lines if Load read the history
 	// Operations holds the indexes in History.Operations of two operations that contradict each other. The two indexes
 	// are equal if one operation contradicts itself.
 	Operations [2]int
@@ -118,7 +118,8 @@ func (s *lockHistory) crossCheck(h *History, swept *Violation, budget int, verdi
 	return nil
 }
 
-// Grants is the number of Acquires that were answered with a grant. A history without grants proves nothing.
+// Grants is the number of Acquires that were answered with a grant. If the number is zero, a pass says nothing about
+// the service.
 func (h *History) Grants() int {
 	grants := 0
 	for i := range h.Operations {

@@ -17,7 +17,7 @@ const (
 )
 
 // Visualize writes porcupine's own HTML page for the first lock whose history is not linearizable. The page shows the
-// grants around the contradiction, and the longest valid sequences of their events that porcupine has found.
+// grants around the contradiction, and the longest valid orders of events that porcupine has found for those grants.
 //
 // Visualize writes nothing and returns false if every lock's history is linearizable, even if the history fails another
 // check, such as the token order across locks. It also returns false if showing the contradiction would take more than

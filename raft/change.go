@@ -6,14 +6,16 @@ import (
 	"time"
 )
 
-// The errors with which a membership change is refused. A refused change has had no effect.
+// Node.Reconfigure returns these errors when it refuses a membership change. A refused change has had no effect.
 var (
 	// ErrNoCommitYet means that the leader has not yet committed an entry of its own term. Until then the leader does
 	// not know the commit index, and so does not know which membership it would change. In a Raft with single-server
-	// changes, changing the membership before that first commit is unsafe (Ongaro's 2015 correction to thesis §4.1). In
-	// this package every change needs a majority of the old voters anyway, but the rule keeps the safety proof short.
+	// changes, changing the membership before that first commit is unsafe (Ongaro's 2015 correction to thesis §4.1).
+	// This package avoids that bug anyway, because every change needs a majority of the old voters. It still waits for
+	// the first commit, because that keeps the safety proof short.
 	ErrNoCommitYet = errors.New("raft: nothing is committed in this term yet")
-	// ErrChanging means that another change is in progress. A concurrent change would put three memberships in force.
+	// ErrChanging means that another change is in progress. If a second change were allowed, three memberships would be
+	// in force at once.
 	ErrChanging    = errors.New("raft: another change of the membership is under way")
 	ErrKnownMember = errors.New("raft: a node of that number belongs to the cluster already")
 	ErrNotInside   = errors.New("raft: no such node belongs to the cluster")
@@ -40,9 +42,9 @@ type Change struct {
 	Remove  []ID // voters or learners
 }
 
-// Reconfigure proposes a membership change and returns the index of its entry. The change is decided when that entry is
-// committed. If the change affects the voters, the membership is joint until a second entry is committed, which the
-// leader appends automatically.
+// Reconfigure proposes a membership change and returns the index of its entry. Once that entry is committed, the change
+// can no longer be lost. If the change affects the voters, that entry holds a joint membership. The leader then
+// automatically appends a second entry, and the change is complete when the second entry is committed.
 func (n *Node) Reconfigure(now time.Duration, change Change) (Index, error) {
 	n.advance(now)
 	switch {

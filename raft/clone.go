@@ -3,7 +3,7 @@ package raft
 import "slices"
 
 // Clone returns a second node in the same state, so that a model checker can step the two with different inputs. Both
-// nodes share the source of randomness. n must have been drained.
+// nodes share the source of randomness. Call Drain on n before cloning it.
 //
 // Entries, messages and snapshots are immutable and are shared. Everything that is appended to or modified in place is
 // copied.

@@ -13,14 +13,14 @@ type Config struct {
 	Incarnation uint64
 	// ElectionTimeout is the minimum time that a member waits for a leader before it campaigns; the actual wait is less
 	// than twice as long. A leader that does not hear from a majority for ElectionTimeout steps down. An election takes
-	// one round trip and two consecutive fsyncs. If these take longer than the timeout, no election succeeds unless
-	// MaxElectionTimeout is set.
+	// one round trip and two consecutive fsyncs. If that round trip and those fsyncs take longer than ElectionTimeout,
+	// no election succeeds unless MaxElectionTimeout is set.
 	ElectionTimeout time.Duration
-	// MaxElectionTimeout is the limit up to which the election timeout grows when the members measure slow links and
-	// disks (see Node.ElectionTimeout). If it is zero, the timeout is fixed.
+	// MaxElectionTimeout is the limit up to which Node.ElectionTimeout and Node.ElectionTime grow when the members
+	// measure slow links or disks. If MaxElectionTimeout is zero, both values stay at ElectionTimeout.
 	MaxElectionTimeout time.Duration
-	// MeasureInterval is how often members measure their links; zero disables measuring. All members must be able to
-	// decode the Ping and Pong messages that measuring uses.
+	// MeasureInterval is how often each member measures the round-trip times to the other members. Zero disables
+	// measuring. All members must be able to decode the Ping and Pong messages that measuring uses.
 	MeasureInterval time.Duration
 	// Heartbeat is the maximum interval between a leader's messages to a follower. It must be at most a third of
 	// ElectionTimeout.
@@ -41,8 +41,8 @@ type Config struct {
 
 	MaxAppendBytes      int // maximum entry data in one Append (a single entry may exceed it)
 	MaxInflight         int // maximum number of unanswered Appends to one follower
-	MaxInflightBytes    int // maximum entry data in the unanswered Appends to one follower
-	MinInflightBytes    int // late replies shrink the limit on unanswered data from MaxInflightBytes down to this
+	MaxInflightBytes    int // maximum entry data in the unanswered Appends to one follower; at least MinInflightBytes
+	MinInflightBytes    int // late replies shrink the limit on unanswered entry data, but never below this value
 	MaxUncommittedBytes int // Propose fails if the leader's uncommitted or non-durable entries would exceed this
 	ChunkBytes          int // maximum snapshot data in one Chunk
 	KeepBytes           int // memory for entries that a snapshot covers but that are kept for slow followers

@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// AppendState appends to dst all the state that determines the future behaviour of a drained node, and returns the
-// extended slice. Two nodes with the same encoding react identically to all further inputs. Each member ID is replaced
-// by rename(id) in the encoding, and the members are sorted by their new IDs, so that a model checker can merge states
-// that differ only by a permutation of the members.
+// AppendState appends to dst an encoding of all the state that determines the node's future behaviour, and returns the
+// extended slice. Call Drain first. Two nodes with the same encoding react identically to all further inputs. Each
+// member ID is replaced by rename(id) in the encoding, and the members are sorted by their new IDs. This lets a model
+// checker merge states that differ only by a permutation of the members.
 //
 // The encoding omits two things, which the caller must account for:
 //   - Time. The encoding contains no clock readings, only what was decided from them, such as whether the node still
-//     hears from a leader. So two nodes with the same encoding are guaranteed to react identically in only two cases:
-//     if so little time passes before the next input that no timer expires, or if so much time passes that all timers
+//     hears from a leader. So two nodes with the same encoding are guaranteed to react identically in only two cases.
+//     Either so little time passes before the next input that no timer expires, or so much time passes that all timers
 //     expire. Cluster time is left out, because no decision depends on it.
 //   - Request numbers. The number of the latest pre-vote (Node.Attempt) and the numbers of ReadIndex requests are
 //     meaningful only in relation to the numbers in the messages that are in flight.
@@ -66,11 +66,12 @@ func (n *Node) AppendState(dst []byte, rename func(ID) ID) []byte {
 	return d.bytes
 }
 
-// Attempt returns the number of the latest pre-vote, which the node uses to match replies to it.
+// Attempt returns the number of the node's latest pre-vote. The node uses this number to recognise the replies to that
+// pre-vote.
 func (n *Node) Attempt() uint64 { return n.attempt }
 
-// AppendMessage appends to dst all fields of message except times, and returns the extended slice. Each member ID is
-// replaced by rename(id) in the encoding.
+// AppendMessage appends to dst an encoding of all fields of message except times and durations, and returns the
+// extended slice. Each member ID is replaced by rename(id) in the encoding.
 func AppendMessage(dst []byte, message Message, rename func(ID) ID) []byte {
 	d := digest{dst, rename}
 	d.message(message)

@@ -76,8 +76,8 @@ func DecodeMembership(data []byte) (Membership, error) {
 }
 
 // DecodeStoredMembership is like DecodeMembership, but also accepts unsorted members, and sorts them. Use it for the
-// memberships that package wal stores in snapshots and in its identity file: there, earlier versions wrote the initial
-// members in the order that the caller gave. In log entries, members are always sorted by ID.
+// memberships that package wal stores in snapshots and in its identity file. Earlier versions did not sort the initial
+// members when they wrote those files. In log entries, members are always sorted by ID.
 func DecodeStoredMembership(data []byte) (Membership, error) {
 	m, err := decodeMembership(data)
 	if err != nil {

@@ -18,7 +18,8 @@ type Persisted struct{ Sequence uint64 }
 // and sends it to members that lag far behind, so each snapshot needs a new buffer.
 type Snapshotted struct{ Snapshot Snapshot }
 
-// Timeout is the input that is due at Node.Deadline. An early or repeated Timeout is harmless.
+// Timeout is the input that the caller must pass to Node.Step at the time that Node.Deadline returns. An early or
+// repeated Timeout is harmless.
 type Timeout struct{}
 
 // Unreachable reports that messages to a member were dropped locally, because the queue was full or the connection
@@ -34,8 +35,8 @@ type Unreachable struct{ Member ID }
 // leader checks whether a membership change would leave a working quorum (see ErrQuiet).
 type Closed struct{ Member ID }
 
-// Room reports whether the disk has free space for more records. Followers pass this on to their leader, so that a
-// leadership transfer can prefer a member with free space.
+// Room reports whether the disk has free space for more records. Followers forward this information to their leader, so
+// that a leadership transfer can prefer a member with free space.
 type Room struct{ Full bool }
 
 // stepByPointer takes an input that was given by pointer. It neither keeps nor prints the input, or the compiler would

@@ -67,6 +67,10 @@ func (n *Node) clearLeaderState() {
 // Propose appends a copy of command to the log and returns its index. If the entry that is eventually committed at that
 // index has the term that the node had when Propose was called, that entry holds this command. Otherwise the command
 // was lost.
+//
+// Propose returns ErrFull if the leader's uncommitted or non-durable entries, including this command, would exceed
+// Config.MaxUncommittedBytes. But if all earlier entries are committed and durable on the leader, Propose accepts a
+// command of any size.
 func (n *Node) Propose(now time.Duration, command []byte) (Index, error) {
 	n.advance(now)
 	switch {

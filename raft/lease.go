@@ -36,7 +36,8 @@ func (n *Node) useLease() bool {
 	return n.Leased(n.now)
 }
 
-// Leased reports whether a lease read at the time now would be served immediately.
+// Leased reports whether this node is the leader and has a valid lease at the time now, so that a ByLease read would be
+// served immediately.
 func (n *Node) Leased(now time.Duration) bool {
 	l := n.lead
 	if n.role != Leader || l.leasesVoid || n.commit < l.termStart {

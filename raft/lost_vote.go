@@ -8,8 +8,8 @@ import "slices"
 // enough, and who must answer.
 
 // TermGap is used by a member whose disk has lost its vote. That member asks the others for their terms, and moves to
-// the highest reported term plus TermGap. The new term is then higher than any term in which the member can have voted,
-// because no candidate can run that many elections unnoticed by all other members.
+// the highest reported term plus TermGap. The new term is then higher than any term in which the member can have voted.
+// That is because no candidate can run TermGap elections without another member noticing any of them.
 const TermGap = 1 << 20
 
 // lostVote is what a member knows of the others' terms while it abstains.
@@ -129,11 +129,12 @@ func (n *Node) takeNewTerm() {
 	n.damage.claim = LostVoteClaim(n.log.last(), n.term)
 }
 
-// LostVoteClaim returns the position that a member treats as the end of its log when it votes, after it has lost its
-// last record. The member no longer knows where its log really ended, so this position, its claim, is an upper bound.
-// last is the last index that the member can read, and term is the new term that the member has moved to (see TermGap).
-// Every entry that the member ever held is from an earlier term. So a candidate's log is as up to date as the claim
-// only if it has an entry that is newer than all entries that the member may have lost.
+// LostVoteClaim is for a member whose disk has lost its last record, and that therefore no longer knows where its log
+// ended. LostVoteClaim returns an upper bound for that end, called the member's claim. When the member votes, it
+// compares the candidate's log with the claim instead of with its own log. last is the last index that the member can
+// read, and term is the new term that the member has moved to (see TermGap). Every entry that the member ever held is
+// from an earlier term. So a candidate's log is as up to date as the claim only if it has an entry that is newer than
+// all entries that the member may have lost.
 func LostVoteClaim(last Index, term Term) Position { return Position{last + 1, term} }
 
 // InDoubt reports whether this member neither votes nor acknowledges entries because its disk has lost its last record,

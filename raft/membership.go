@@ -171,9 +171,9 @@ func (n *Node) membershipAt(index Index) Membership {
 }
 
 // Known returns the nodes that may belong to the cluster: the members of the committed membership, and the members of
-// all later memberships in the log. All of these are included because a membership that is not committed may still be
-// overwritten. An ID may appear with two incarnations, the later one last. If a node has had several addresses, Known
-// returns the latest.
+// all later memberships in the log. The latest membership alone would not be enough, because a membership that is not
+// committed may still be overwritten. An ID may appear twice with different incarnations, and then the newer
+// incarnation comes last. If a node has had several addresses, Known returns the latest.
 func (n *Node) Known() []Member {
 	var known []Member
 	for i, p := range n.memberships {

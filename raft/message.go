@@ -5,9 +5,9 @@ import "time"
 // Envelope carries one message between two members.
 type Envelope struct {
 	From, To ID
-	// Incarnation is the sender's incarnation. A reply counts only for the member with that incarnation, never for a
-	// later node with the same ID. If each connection has only one sender, a transport may send the incarnation once
-	// per connection instead of with every message.
+	// Incarnation is the sender's incarnation. The receiver uses it to avoid attributing a reply to a later node that
+	// has the sender's ID but another data directory. If each connection has only one sender, a transport may send the
+	// incarnation once per connection instead of with every message.
 	Incarnation uint64
 	Message     Message
 }
@@ -16,8 +16,9 @@ type Envelope struct {
 // message is immutable once it has been put in an envelope.
 //
 // If you add a field to a message, also add it to the list in wire/fields.go. If released members already send that
-// message, they can't decode the new field. In that case, encode the field only from a new version on, give the message
-// a new kind number in that version (wire/kind.go), and record the new encoding in wire/envelope_test.go.
+// message, they can't decode the new field. In that case, add a version of the wire format, and encode the field only
+// in that version and later ones. Also give the message a new kind number in that version (wire/kind.go), and record
+// the new encoding in wire/envelope_test.go.
 type Message interface {
 	// term is the sender's, by which the receiver dates the message.
 	term() Term
@@ -33,7 +34,8 @@ func Messages() []Message {
 	}
 }
 
-// PreVote asks whether a vote would be granted, and changes nothing (thesis §9.6).
+// PreVote asks whether the receiver would vote for the sender. It changes neither the receiver's term nor its vote
+// (thesis §9.6).
 type PreVote struct {
 	Term      Term // the sender's current term, not yet incremented
 	LastIndex Index
@@ -50,7 +52,7 @@ type PreVoteReply struct {
 	Granted bool
 }
 
-// Vote is RequestVote of figure 2.
+// Vote is the RequestVote request in figure 2 of the Raft paper.
 type Vote struct {
 	Term      Term // the candidate's term
 	LastIndex Index
@@ -66,15 +68,15 @@ type VoteReply struct {
 	Granted bool
 }
 
-// Append is AppendEntries of figure 2; without entries it is a heartbeat.
+// Append is the AppendEntries request in figure 2 of the Raft paper. An Append without entries is a heartbeat.
 type Append struct {
 	Term      Term
 	PrevIndex Index
 	PrevTerm  Term
 	Commit    Index
 	// Round is the number of the leader's latest round of heartbeats. The follower echoes the number in its reply, and
-	// so confirms that it still accepted this leader after that round began. The reply also counts for all earlier
-	// rounds.
+	// so confirms that it still accepted this leader after that round began. The reply also confirms the leader for all
+	// earlier rounds.
 	Round   uint64
 	Entries []Entry
 }
@@ -94,15 +96,16 @@ type Mismatch struct {
 	Term      Term
 	Round     uint64
 	PrevIndex Index // as in the Append that is refused
-	// Last is the sender's last index. ConflictTerm is the term of its entry at PrevIndex, or 0 if its log is shorter,
-	// and ConflictIndex is the first index of that term. They let the leader skip a whole term in one step (Raft §5.3).
+	// Last is the sender's last index. ConflictTerm is the term of the sender's entry at PrevIndex, or 0 if the
+	// sender's log ends before PrevIndex. ConflictIndex is the first index of ConflictTerm in that log. These fields
+	// let the leader skip a whole term in one step (Raft §5.3).
 	Last          Index
 	ConflictTerm  Term
 	ConflictIndex Index
 }
 
-// Lost is sent instead of a Mismatch by a member whose disk is damaged: the entries that it acknowledged after Last
-// can't be read any more.
+// Lost refuses an Append, and is sent instead of a Mismatch by a member whose disk is damaged. It tells the leader that
+// the member can no longer read the entries after Last, even if it has acknowledged them.
 type Lost struct {
 	Term      Term
 	Round     uint64
@@ -133,15 +136,15 @@ type Fetched struct {
 	Index     Index // as in the Fetch
 	EntryTerm Term
 	// Entries are the entries immediately before Index, as many as the sender can read, up to the size limit of one
-	// message. PrevTerm is the term of the entry before the first of them. Entries is empty if the sender has none to
-	// give.
+	// message. PrevTerm is the term of the entry that precedes Entries[0]. Entries is empty if the sender has none of
+	// the requested entries.
 	PrevTerm Term
 	Entries  []Entry
 }
 
 // SnapshotRequest asks for a part of the receiver's snapshot. A member sends it after losing its own snapshot. A member
-// also sends it if the receiver could not answer a Fetch with the missing entries, because the receiver's snapshot may
-// cover them. The request does not change the receiver's state.
+// also sends it after a Fetch for which the receiver had no entries, because the receiver's snapshot may cover the
+// missing entries. The request does not change the receiver's state.
 type SnapshotRequest struct {
 	Term      Term
 	Index     Index // the index of the snapshot that the sender has partly received, or zero if there is none
@@ -173,8 +176,8 @@ type TermQuery struct {
 type TermReply struct {
 	Term  Term // the sender's current term
 	Nonce uint64
-	// Membership is the membership in force at the sender, Since is its log index, and Settled reports whether it is
-	// committed.
+	// Membership is the membership in force at the sender. Since is the log index of that membership, and Settled
+	// reports whether that membership is committed.
 	Since      Index
 	Settled    bool
 	Membership Membership
@@ -202,7 +205,8 @@ type ChunkReceived struct {
 	Offset uint64 // the next byte that is wanted
 }
 
-// StaleTerm answers a leader of an older term. That leader steps down when it learns of Term.
+// StaleTerm is the reply to a message from a leader whose term is lower than the sender's. That leader steps down when
+// it learns of Term.
 type StaleTerm struct {
 	Term Term
 }
@@ -218,7 +222,7 @@ type TimeoutNow struct {
 type ReadIndex struct {
 	Term Term
 	Ask  uint64 // the follower's number for this request
-	// Lease says that the leader may confirm the reads by its lease.
+	// Lease says that the leader may rely on its lease to confirm the reads, instead of on a round of heartbeats.
 	Lease bool
 }
 

@@ -10,7 +10,7 @@ type pendingRead struct {
 	index Index
 }
 
-// Confirmation is the way in which a read verifies that the leader was still the leader when the read began.
+// Confirmation selects how a read verifies that the leader had not been deposed when the read began.
 type Confirmation uint8
 
 // ByRound confirms a read with a round of heartbeats, which costs a round trip to a majority and does not depend on
@@ -129,8 +129,8 @@ func (l *leaderState) hasPendingReads() bool {
 }
 
 // Ask makes a leader start a heartbeat round with the next Drain. It returns the round's number, or zero if this node
-// is not the leader. If FollowerStatus.Told later reaches that number, the follower has sent a reply after this call,
-// so its FollowerStatus.Version is at least as recent as this call.
+// is not the leader. Use Ask to get up-to-date versions from the followers. Once a follower's FollowerStatus.Told has
+// reached the returned number, its FollowerStatus.Version comes from a reply that was sent after this call.
 func (n *Node) Ask() uint64 {
 	if n.role != Leader {
 		return 0

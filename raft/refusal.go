@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// The errors with which a request is refused. A refused request has had no effect. Test for these errors with
-// errors.Is, because they may be wrapped: if the node has no leader because the caller has misused it, the returned
-// error also describes the misuse.
+// A node returns these errors when it refuses a request, such as Propose, Read or Transfer. A refused request has had
+// no effect. Test for these errors with errors.Is, because they may be wrapped: if the node has no leader because the
+// caller has misused it, the returned error also describes the misuse.
 var (
 	ErrNotLeader    = errors.New("raft: not the leader")
 	ErrNoLeader     = errors.New("raft: no leader is known")

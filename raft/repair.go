@@ -24,7 +24,8 @@ func (p Position) Before(other Position) bool {
 // Damage describes a member's log from its first unreadable entry on. That part of the log begins with a hole of lost
 // entries, which may be followed by entries that are still readable.
 type Damage struct {
-	// End is the position at which the log ended or, if that is uncertain, an upper bound for it.
+	// End is the position of the log's last entry before the damage occurred. If that position is uncertain, End is an
+	// upper bound for it.
 	End Position
 	// Behind holds the readable entries after the hole, grouped into runs in ascending order of index. The entries of
 	// one run have consecutive indexes and were all in the log at the same time: a run never mixes entries from before

@@ -44,9 +44,9 @@ func (n *Node) SnapshotAt(index Index) Snapshot {
 }
 
 // Covered returns the highest index at which a snapshot may be made durable now. Drain may already have returned later
-// entries in Output.Commit, but the records that it returned up to then are not all durable yet. If a snapshot of those
-// entries became durable before the records, a power loss could leave the snapshot on disk together with an older term.
-// The member would then accept a deposed leader, whose entries contradict the snapshot.
+// entries in Output.Commit, while some records that Drain returned with or before those entries are not durable yet. If
+// a snapshot of those entries became durable before the records, a power loss could leave the snapshot on disk together
+// with an older term. The member would then accept a deposed leader, whose entries contradict the snapshot.
 func (n *Node) Covered() Index { return n.disk.covered }
 
 // Latest returns the latest snapshot: either a snapshot that the caller reported with Snapshotted, which is durable, or

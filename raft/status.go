@@ -25,17 +25,17 @@ type Status struct {
 	// RolledBack reports that a leader has detected that this process runs on an old copy of its disk. RolledBack stays
 	// set even after the log is repaired. While the repair is incomplete, Doubt or Hole is set too.
 	RolledBack bool
-	// Awaits lists the voters whose terms this member is still waiting for while Doubt is set. The list can be empty
-	// although Doubt is set: if the member knows no other voter, or if all known voters have answered but their answers
-	// don't show whether a membership change is committed.
+	// Awaits lists the voters whose terms this member is still waiting for while Doubt is set. The list is empty
+	// despite Doubt if the member knows no other voter. It is also empty if all known voters have answered, but their
+	// answers don't show whether a membership change is committed.
 	Awaits  []ID
 	Full    bool // the disk is full
-	Stalled bool // the disk has been writing one record for half of ElectionTime
+	Stalled bool // the disk has been writing one record for at least half of ElectionTime
 	// Removed is the index of the committed entry that removed this node from the cluster, or zero if the node knows of
 	// no removal. A removed node does not campaign, and its data directory can't be used any more.
 	Removed Index
-	// Rejected counts the messages since the start that were dropped because no correct member sends them. Rejection
-	// says what was wrong with the last one.
+	// Rejected counts the messages that this node has dropped since it started, because no correct member could have
+	// sent them. Rejection says what was wrong with the last one.
 	Rejected  uint64
 	Rejection string
 	// ElectionTimeout is the current election timeout (Node.ElectionTimeout).

@@ -11,8 +11,9 @@ type transfer struct {
 
 // Transfer starts a leadership transfer to the member whose ID is to. The leader stops accepting proposals, brings that
 // member up to date, and tells it to campaign immediately. If to is zero, the leader chooses the target: it prefers
-// healthy voters, and among these the voter whose log is most up to date. If there is no new leader within
-// ElectionTime, the old leader resumes.
+// voters that have answered recently, have not failed a recent transfer, and have free disk space. Among these it
+// chooses the voter whose log is most up to date. If there is no new leader within ElectionTime, the old leader accepts
+// proposals again.
 func (n *Node) Transfer(now time.Duration, to ID) error {
 	n.advance(now)
 	switch {

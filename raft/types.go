@@ -8,21 +8,21 @@ type ID uint64
 // Term is Raft's logical clock. It only increases, and each term has at most one leader (Raft §5.1).
 type Term uint64
 
-// Index is a position in the log. The first entry has index 1, and zero is before it.
+// Index is a position in the log. The first entry has index 1, and zero is the position before the first entry.
 type Index uint64
 
 // Kind is the type of an entry.
 type Kind uint8
 
-// The kinds of entry. The numbers are on disk and on the wire: they never change.
+// These are the kinds of entry. Their numbers are stored on disk and sent over the network, so they must never change.
 const (
 	KindCommand Kind = 1 // for the state machine
 	KindEmpty   Kind = 2 // the first entry of a leader's term (Raft §8)
 	KindMembers Kind = 3 // a Membership, in force as soon as it is in the log
 )
 
-// Entry is an entry of the replicated log. Entries are immutable once they are in a log: slices of them, and their
-// Data, are shared between the log, messages and records.
+// Entry is an entry of the replicated log. An entry must not be modified once it is in a log, because the log, messages
+// and records share slices of entries and their Data.
 type Entry struct {
 	Index Index
 	Term  Term
@@ -94,34 +94,36 @@ type Record struct {
 	Vote     ID
 	// Snapshot, when not nil, was received from another member. It replaces the whole log, and Entries follow it.
 	Snapshot *Snapshot
-	// Entries must be written at their indexes, after truncating the log on disk from the index of the first of them.
-	// If Entries is empty, nothing is truncated.
+	// Entries must be written at their indexes, after removing all entries from Entries[0].Index on from the log on
+	// disk. If Entries is empty, nothing is truncated.
 	Entries []Entry
 	// Lease is an upper bound for the length of the leases that this member has promised (Lease.Length), or zero if no
-	// promise needs to be recorded. After a restart the member waits that long before it helps to elect another leader.
-	// The value only increases, and the caller must pass it back as Stored.Lease.
+	// promise needs to be recorded. After a restart the member waits at least that long before it helps to elect
+	// another leader, unless the leader reports that it relies on no lease. The value only increases, and the caller
+	// must pass it back as Stored.Lease.
 	Lease time.Duration
 	// RolledBack says that the member was started from an old copy of its disk, and has not yet repaired its log. The
 	// caller must pass the value back as Stored.RolledBack.
 	RolledBack bool
 }
 
-// Read is a linearizable read that may now be served from any state that has applied Index.
+// Read is a linearizable read that the leader has confirmed. The caller may serve it once the state machine has applied
+// the log at least up to Index.
 type Read struct {
 	ID    uint64 // the id that was passed to Node.Read
 	Index Index
 }
 
 // Output is the work that a node asks its caller to do. Its parts may be processed concurrently and in any order,
-// except that Install precedes Commit and both precede Reads. The next Drain into the same Output overwrites Send,
-// Reads and Refused, so a caller that passes them to another goroutine must copy them, or drain into a new Output each
-// time. Entries and snapshots stay valid, and must not be modified.
+// except that Install must be processed first, then Commit, then Reads. The next Drain into the same Output overwrites
+// Send, Reads and Refused, so a caller that passes them to another goroutine must copy them, or drain into a new Output
+// each time. Entries and snapshots stay valid, and must not be modified.
 type Output struct {
-	Record  Record     // make it durable, then report Persisted; there is nothing to write if its Sequence is 0
+	Record  Record     // write this record durably, then pass Persisted to Step; skip it if its Sequence is 0
 	Send    []Envelope // messages that may be sent now
-	Install *Snapshot  // replaces the state machine
-	Commit  []Entry    // to be applied in order; only those of KindCommand are for the state machine
-	Reads   []Read     // to be served once their index is applied
+	Install *Snapshot  // if not nil, a snapshot that replaces the state of the state machine
+	Commit  []Entry    // committed entries to apply in order; only KindCommand entries go to the state machine
+	Reads   []Read     // reads that may be served once the log is applied up to their Index
 	// Refused holds the IDs of reads that no leader confirmed in time.
 	Refused []uint64
 	// Membership says that the nodes of the cluster have changed: see Node.Known.
@@ -131,7 +133,8 @@ type Output struct {
 // Role is a member's current role in the protocol.
 type Role uint8
 
-// The roles of Raft figure 4, and the candidate of a pre-vote (thesis §9.6).
+// Follower, Candidate and Leader are the roles in figure 4 of the Raft paper. A PreCandidate is a member that is
+// running a pre-vote (thesis §9.6).
 const (
 	Follower Role = iota + 1
 	PreCandidate
