@@ -123,8 +123,9 @@
 //
 // # What is left out
 //
-// While one Lock call of a session is waiting, the session can make at most 512 further requests, because the servers
-// store only a limited number of answers for each session. If you need more, use a second session, or use
-// [Client.Locks], which opens a second session automatically. The client has no service discovery, and does not let the
-// caller choose which server answers queries.
+// While one Lock call of a session is waiting, the session can ask for further locks only until it has made 512
+// requests, counted from that call, because the servers store only a limited number of answers for each session. It can
+// still release locks after that. If you need more requests, use a second session, or use [Client.Locks], which opens a
+// second session automatically. The client has no service discovery, and does not let the caller choose which server
+// answers queries.
 package client

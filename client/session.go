@@ -246,9 +246,10 @@ func (s *Session) closeError() error {
 }
 
 // Orphan stops renewing the session without closing it. The servers keep the session and its locks for one more TTL,
-// counted from this call. To release one of the locks earlier, pass its token to Client.Release. In this process the
-// session counts as closed, and pending requests are dropped. If Orphan returns an error, nothing has changed. It fails
-// with a *RevokedError if a lock was revoked and is not unlocked yet.
+// counted from this call. To release one of the locks earlier, pass its token to Client.Release; for a shared lock,
+// pass its token and its place to Client.ReleaseAt. In this process the session counts as closed, and pending requests
+// are dropped. If Orphan returns an error, nothing has changed. It fails with a *RevokedError if a lock was revoked and
+// is not unlocked yet.
 func (s *Session) Orphan(ctx context.Context) error {
 	if err := s.Err(); err != nil {
 		return err

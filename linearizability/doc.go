@@ -22,8 +22,9 @@
 //     Release that names no session frees the lock at once, despite the minimum time.
 //   - If a client retries an Open that got no answer, the retry does not renew the session. So the session's TTL may
 //     have started as early as the first unanswered Open.
-//   - No lock is granted to a session that has ended. If the history has no Open for a session, that session never
-//     expires. A lock that was acquired without a session never expires either.
+//   - No lock is granted to a session that has ended. If the history has no Open for a session, and no successful
+//     Renew of it that states a TTL, that session never expires. A lock that was acquired without a session never
+//     expires either.
 //   - A Release or a Check succeeds if and only if it presents the current holder's token.
 //   - If an answer names the lock's holder (Operation.Current), that holder must have held the lock at some moment
 //     between the call and the return. For a granted Acquire and for a Release, this moment may be later than the

@@ -45,7 +45,7 @@ type Oracle string
 const (
 	Linearizability Oracle = "linearizability" // porcupine finds no order of a lock's history
 	TokenSweep      Oracle = "token-sweep"     // the sweep finds no order of a lock's history
-	TokenOrder      Oracle = "token-order"     // two locks share a token, or a token was granted after a higher one
+	TokenOrder      Oracle = "token-order"     // a token was granted twice or after a higher one, or two locks share it
 	FencedResource  Oracle = "fenced-resource" // a resource accepted a stale write or lost an update
 	JudgesDisagree  Oracle = "judges-disagree" // porcupine and the sweep disagree, so one of them is wrong
 )
