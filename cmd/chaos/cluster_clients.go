@@ -35,7 +35,7 @@ func (t *trialFlags) queue() *cobra.Command {
 
 func (t *trialFlags) cutoff() *cobra.Command {
 	var runs int
-	const short = "Cut off, stop or kill `lockd lock`: its command must be dead before the next grant of the lock"
+	const short = "Disconnect, suspend or kill `lockd lock`: the command that it runs must have exited before the next grant of the lock"
 	command := t.clusterTrial("cutoff", short, func(ctx context.Context, c *trials.Cluster) error {
 		report, err := trials.Cutoff(ctx, c, runs, progressWriter())
 		if err != nil {
@@ -45,7 +45,7 @@ func (t *trialFlags) cutoff() *cobra.Command {
 			report.Runs, report.Margins[0].Round(time.Millisecond), trials.Median(report.Margins).Round(time.Millisecond))
 		return conclude(report.Violations, nil)
 	})
-	command.Flags().IntVar(&runs, "runs", 50, "number of runs, with TTLs from 2 s up; half of the commands ignore SIGTERM")
+	command.Flags().IntVar(&runs, "runs", 50, "number of runs; they use TTLs of 2 s or more, and in half of them the command ignores SIGTERM")
 	return command
 }
 

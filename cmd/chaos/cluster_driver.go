@@ -24,7 +24,7 @@ const driverMembers, driverClients = 3, 6
 func (t *trialFlags) rules() *cobra.Command {
 	var client, only string
 	var names *regexp.Regexp
-	command := t.trial("rules", "Try a client in any language against the rules and scenarios of docs/reference/clients.md", func(ctx context.Context, s trials.Setup) error {
+	command := t.trial("rules", "Test a client in any language against the rules and scenarios of docs/reference/clients.md", func(ctx context.Context, s trials.Setup) error {
 		code, err := tryRules(ctx, stdout(), s, client, names)
 		if err != nil {
 			return err
@@ -39,7 +39,7 @@ func (t *trialFlags) rules() *cobra.Command {
 		return checkDriver(client, 1)
 	}
 	command.Flags().StringVar(&client, "client", "", clientFlagHelp)
-	command.Flags().StringVar(&only, "only", "", "try only the rules and scenarios whose names match this `regexp` (default: all)")
+	command.Flags().StringVar(&only, "only", "", "test only the rules and scenarios whose names match this `regexp` (default: all)")
 	commandline.Accumulate(command.Flags(), "only", commandline.SeparatedBy("|"))
 	return command
 }

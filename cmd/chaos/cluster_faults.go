@@ -32,20 +32,20 @@ type faultTrial struct {
 
 const faultTrialHelp = `Run real lockd processes on this machine, inject faults, and check what their clients saw.
 
-Without a subcommand, the faults are drawn from --seed, or read from the file --schedule. Members are killed and
-stopped, the leader is replaced, and connections are reset. Links are cut, slowed down and made lossy. Client processes
-are stopped, killed and cut off, also while they hold locks. All connections go through proxies in this process, so no
-privileges are needed.
+Without a subcommand, the faults are chosen at random from --seed, or read from the file that --schedule names. Members
+are killed and stopped, the leader is replaced, and connections are reset. Links are cut, slowed down and made lossy.
+Client processes are stopped, killed and cut off, also while they hold locks. All connections go through proxies in this
+process, so no privileges are needed.
 
 As in TCP, a faulty link loses no bytes: a lost packet arrives late and delays all later ones, and data sent over a cut
 link arrives when the link works again. Several clients share a process, so a fault that hits one client hits all
-clients in that process. In a schedule, server 0 means whichever member leads when the fault begins. To give a file from
---save-schedule to chaos replay, first change its profile field to a profile of the simulator.
+clients in that process. In a schedule file, server 0 means whichever member leads when the fault begins. To give a file
+from --save-schedule to chaos replay, first change its profile field to a profile of the simulator.
 
 Clients read, change and write a shared resource, which checks their fencing tokens. Their operations are recorded on
 one monotonic clock, and checked at the end as in the simulator. With --no-guard the resource accepts every token, and
-the trial must fail with a lost update. Two further clients in each process use semaphores, shared locks and sets of
-locks, if the lockd binary supports them.
+the test is expected to fail with a lost update. Two further clients in each process use semaphores, shared locks and
+sets of locks, if the lockd binary supports them.
 
 With --client, each client is a process that runs the given command, which may be written in any language. That client
 is first tested against the rules of docs/reference/clients.md, as in chaos cluster rules. The defaults are then 3
@@ -58,15 +58,15 @@ the command inside a clone of lockd, or name a lockd binary with --lockd.
 
 func (t *faultTrial) flags(command *cobra.Command) {
 	flags := command.Flags()
-	flags.DurationVar(&t.duration, "duration", 2*time.Minute, "how long to inject faults; then everything heals, and every client must be served")
+	flags.DurationVar(&t.duration, "duration", 2*time.Minute, "how long to inject faults; afterwards all faults are undone, and every client must be served")
 	flags.Uint64Var(&t.seed, "seed", 1, "seed of the faults")
-	flags.IntVar(&t.clients, "clients", 50, "number of clients, 1 to 1000, in up to ten processes")
-	flags.StringVar(&t.follow, "schedule", "", "inject the faults of this `file`, which also sets nodes, clients and duration")
-	flags.StringVar(&t.save, saveScheduleFlag, "", "write the schedule to this `file`, for --schedule")
+	flags.IntVar(&t.clients, "clients", 50, "number of clients, 1 to 1000; they are spread over up to ten processes")
+	flags.StringVar(&t.follow, "schedule", "", "inject the faults that this schedule `file` lists; the file also sets the numbers of members and clients, and the duration")
+	flags.StringVar(&t.save, saveScheduleFlag, "", "write the schedule (the list of faults) to this `file`, which --schedule can read")
 	flags.StringVar(&t.history, "history", "", "write the clients' history to this `file`, for chaos check")
 	addHTMLFlag(flags, &t.html, "throughput, latency, faults and the clients' calls")
 	flags.StringVar(&t.driver, "client", "", clientFlagHelp)
-	flags.BoolVar(&t.noGuard, "no-guard", false, "let the resource accept every token: the trial must then fail")
+	flags.BoolVar(&t.noGuard, "no-guard", false, "turn off the token check of the resource that the clients write to; the test is then expected to fail")
 }
 
 // schedule draws or reads the faults. The error says what is wrong with the command line.

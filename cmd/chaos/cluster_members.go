@@ -52,7 +52,7 @@ func (t *trialFlags) failover() *cobra.Command {
 		return conclude(nil, broken)
 	})
 	command.PreRun = func(*cobra.Command, []string) { t.build = true } // the disk of a release can't be stalled
-	command.Flags().IntVar(&runs, "runs", 20, "number of runs with each failure")
+	command.Flags().IntVar(&runs, "runs", 20, "number of runs for each kind of failure")
 	return command
 }
 
@@ -72,7 +72,7 @@ func (t *trialFlags) rolling() *cobra.Command {
 		printVerdict(report.Verdict)
 		return conclude(report.Verdict.Violations, report.BrokenBounds())
 	})
-	command.Flags().StringVar(&next, "next", "", "`binary` to upgrade to (default: that of --lockd)")
+	command.Flags().StringVar(&next, "next", "", "`binary` to upgrade to (default: the same binary as --lockd)")
 	command.Flags().IntVar(&clients, "clients", 20, "number of clients that acquire and release locks in a loop")
 	return command
 }
@@ -99,7 +99,7 @@ func (t *trialFlags) replace() *cobra.Command {
 func (t *trialFlags) join() *cobra.Command {
 	var megabytes, clients int
 	var delay time.Duration
-	const short = "Add a distant member to a cluster with a large state under load, and measure how soon it votes"
+	const short = "Add a distant member to a cluster with a large state under load, and measure how soon it becomes a voter"
 	command := t.clusterTrial("join", short, func(ctx context.Context, c *trials.Cluster) error {
 		starvation := testbed.WatchStarvation()
 		report, err := trials.Join(ctx, c, megabytes<<20, delay, clients, progressWriter())

@@ -24,7 +24,7 @@ func (t *trialFlags) power() *cobra.Command {
 		},
 		RunE: func(*cobra.Command, []string) error { return t.cutPower(trial) },
 	}
-	command.Flags().IntVar(&trial.Losses, "losses", 200, "number of power losses, on all file systems together")
+	command.Flags().IntVar(&trial.Losses, "losses", 200, "total number of power losses, over all file systems")
 	command.Flags().IntVar(&trial.Clients, "clients", 8, "number of clients that acquire and release locks in a loop")
 	command.Flags().StringSliceVar(&trial.FileSystems, "file-systems", power.FileSystems, "file systems that lose power")
 	return command

@@ -19,8 +19,8 @@ type slowTrial struct {
 
 func (s *slowTrial) flags(command *cobra.Command, name string, delays []time.Duration, usage string) {
 	command.Flags().DurationSliceVar(&s.delays, name, delays, usage)
-	command.Flags().DurationVar(&s.Span, "duration", time.Minute, "how long clients work for each row of the result; for half of that time, a single client works alone")
-	command.Flags().IntVar(&s.Runs, "runs", 5, "number of leader failures of each kind to measure after --duration, for each row")
+	command.Flags().DurationVar(&s.Span, "duration", time.Minute, "how long to measure each delay; a single client runs for half of that time, and 64 clients for the other half")
+	command.Flags().IntVar(&s.Runs, "runs", 5, "how many times to kill the leader, and how many times to suspend it, to measure the recovery with each delay")
 }
 
 func milliseconds(counts ...int) (durations []time.Duration) {
@@ -32,12 +32,12 @@ func milliseconds(counts ...int) (durations []time.Duration) {
 
 func (t *trialFlags) far() *cobra.Command {
 	var s slowTrial
-	const short = "Delay the links between members: the leader must not change, and requests must take no longer than their network round trips"
+	const short = "Delay the links between members: the leader must not change, and requests over slow links may take at most 20 % longer than their round trips"
 	command := t.trial("far", short, func(ctx context.Context, setup trials.Setup) error {
 		s.Setup = setup
 		return s.measure(ctx, func(delay time.Duration) trials.Slowness { return trials.Slowness{Link: delay} })
 	})
-	s.flags(command, "delay", milliseconds(1, 10, 40, 100, 200, 300), "one-way network `delays` between any two members, one for each row of the result")
+	s.flags(command, "delay", milliseconds(1, 10, 40, 100, 200, 300), "one-way network `delays` between any two members; each delay is measured separately, and gets a row in the result")
 	commandline.AddAlias(command.Flags(), "delay", "links", "")
 	return command
 }
@@ -54,7 +54,7 @@ func (t *trialFlags) slow() *cobra.Command {
 		}
 		return errors.Join(handedOver, s.measure(ctx, func(delay time.Duration) trials.Slowness { return trials.Slowness{Flush: delay} }))
 	})
-	s.flags(command, "flushes", milliseconds(5, 20, 50, 100, 200), "`durations` of an fsync, one for each row of the result")
+	s.flags(command, "flushes", milliseconds(5, 20, 50, 100, 200), "`durations` that an fsync takes; each is measured separately, and gets a row in the result")
 	return command
 }
 

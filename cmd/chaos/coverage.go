@@ -26,7 +26,7 @@ func coverageCommand() *cobra.Command {
 	x := coverageRun{Coverage: mutation.Coverage{Progress: phaseWriter()}}
 	command := &cobra.Command{
 		Use:   "coverage",
-		Short: "Print the statements of the service that simulated runs and drills never reach",
+		Short: "Print the statements of lockd that simulated runs and drills (randomized tests) never reach",
 		Long: `Print the statements of the service that simulated runs and drills never reach.
 
 The command builds the checkout in the working directory with coverage counters. It runs seeds of each profile that
@@ -50,7 +50,7 @@ The exit code is 4 if a seed or a drill fails, or if the coverage is below --min
 	flags.StringVar(&x.Profiles, "profile", "", "comma-separated profiles to run (default: all that simulate a cluster)")
 	commandline.Accumulate(flags, "profile", commandline.SeparatedBy(","))
 	flags.Uint64Var(&x.Seeds, "seeds", 40, "number of seeds for each profile; the profile swarm gets more seeds, and a profile with over 100 clients gets fewer")
-	flags.Uint64Var(&x.From, "from", 1, "the first seed, counted from the start of each profile's own range")
+	flags.Uint64Var(&x.From, "from", 1, "each profile has its own range of seeds; start at this offset in each range")
 	addJobsFlag(flags, &x.Jobs, "maximum number of parallel runs")
 	flags.BoolVar(&x.leftOut, "left-out", false, "also list the statements that are excluded from the percentage, each with the reason")
 	flags.Float64Var(&x.minimum, "min", 0, "fail if less than this `percentage` of the statements is reached, not counting wal/os*.go")

@@ -45,7 +45,7 @@ with a fixed seed. If the run does not end as its description says, the exit cod
 			return cmp.Or(show(out, all[i]), writeExhibits(html, all[i:i+1]))
 		},
 	}
-	addHTMLFlag(command.Flags(), &html, "the exhibit, or without a name of all of them,")
+	addHTMLFlag(command.Flags(), &html, "the exhibit (of all exhibits if NAME is omitted)")
 	return command
 }
 

@@ -38,7 +38,7 @@ func explainCommand() *cobra.Command {
 		Use:     "explain RUN|FILE",
 		Short:   "Shrink a failing run, and say in 30 lines what led to the failure",
 		Example: "chaos explain rollbacks/14 --html report.html",
-		Long: `Shrink a failing run, and say in at most 30 lines what led to the failure.
+		Long: `Shrink a failing run to the faults that matter, and say in at most 30 lines what led to the failure.
 
 ` + runNameHelp + `FILE is a schedule file; write ./17 if its name is a number.
 

@@ -33,8 +33,8 @@ each state the invariants of Raft must hold. If an invariant is broken, a transc
 actions that breaks it. Raising a bound multiplies the number of states, so lower --timeouts when you raise another
 bound.
 
-The exit code is 0 if all states within the bounds, or within the depth, are safe, 1 if a state is unsafe, 2 if --heal
-finds a state from which the cluster does not recover, and 4 if the time ran out or the search was cancelled.`,
+The exit code is 0 if all states within the bounds, including --depth, are safe, and 1 if a state is unsafe. It is 2 if
+--heal finds a state from which the cluster does not recover, and 4 if the time ran out or the search was cancelled.`,
 		Example: "chaos explore --timeouts 1 --corruptions 1 --heal",
 		Args:    cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error {
@@ -55,8 +55,8 @@ func (x *exploration) flags(flags *pflag.FlagSet) {
 	b := &x.bounds
 	flags.IntVar(&b.Nodes, "nodes", 3, "number of members, 1 to 5")
 	flags.IntVar(&b.Depth, "depth", 100, "maximum number of actions in a sequence")
-	flags.Uint64Var((*uint64)(&b.Terms), "terms", 4, "maximum term; the cluster is bootstrapped in term 1")
-	flags.IntVar(&b.Late, "late", 0, "maximum number of messages and unfinished disk writes that stay in flight across a timeout, a proposal or a restart; all other messages in flight are then lost. Message loss and reordering have no bound")
+	flags.Uint64Var((*uint64)(&b.Terms), "terms", 4, "highest Raft term; the cluster is bootstrapped in term 1")
+	flags.IntVar(&b.Late, "late", 0, "maximum number of messages and unfinished disk writes that stay in flight across a timeout, a proposal or a restart. All other messages in flight are lost at that point, and all other writes become durable. Any number of messages may be lost or reordered")
 	flags.IntVar(&b.Proposals, "proposals", 1, "maximum number of client commands")
 	flags.IntVar(&b.Changes, "changes", 0, "maximum number of membership changes, in which a leader is asked to remove voters")
 	flags.IntVar(&b.Removed, "removed", 1, "maximum number of voters that one change removes")
@@ -66,7 +66,7 @@ func (x *exploration) flags(flags *pflag.FlagSet) {
 	flags.IntVar(&b.Snapshots, "snapshots", 0, "maximum number of snapshots with which members compact their logs")
 	flags.IntVar(&b.Learners, "learners", 0, "number of further nodes that a leader may add; this number plus --nodes must be at most 5")
 	flags.IntVar(&b.LostRecords, "lost-records", 0, "maximum number of restarts in which a member has lost the last records of its log, and with them perhaps its vote")
-	flags.IntVar(&b.Corruptions, "corruptions", 0, "maximum number of restarts with an unreadable snapshot, or an unreadable record before the last one")
+	flags.IntVar(&b.Corruptions, "corruptions", 0, "maximum number of restarts in which a member can't read a snapshot, or a log record other than its last")
 	flags.BoolVar(&b.Heal, "heal", false, "also check that the cluster recovers from every state once the faults stop; this is much slower")
 	flags.DurationVar(&x.limit, "time-limit", 5*time.Minute, "stop the search after this much wall-clock time")
 	flags.StringVar(&x.json, "json", "", "also write the result to this `file`, as JSON")

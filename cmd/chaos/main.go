@@ -49,8 +49,8 @@ chaos try -- ./driver       # your lock: put it through crashes and pauses
 chaos check history.jsonl   # your recording: check what the clients saw`,
 		Long: `Test lockd, your own program or another lock service under faults, or check a recording of what clients saw.
 
-A profile and a seed, written as rollbacks/14, determine one simulated run with all its faults, so every failure can be
-repeated.
+A profile is a named mix of faults and client behaviour. A profile and a seed, written as rollbacks/14, determine one
+simulated run with all its faults, so every failure can be repeated.
 
 ` + exitCodesHelp,
 		SilenceErrors: true,

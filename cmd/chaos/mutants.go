@@ -55,9 +55,9 @@ a run fails.
 
 With --generate the bugs are small mechanical changes to raft, wal, lockfsm, server, client/session, lockset and the
 member encoding in wire. Each mutant is tested with the same seeds of all profiles, and with the package tests. The
-command prints the share of mutants that were killed (detected), what killed each, and the survivors. Survivors change
-the exit code only with --min. If --only names daemon, transport or client, as in 'daemon/*', mutants of these packages
-are generated too, and only the package tests run on them.`,
+command prints the share of mutants that were killed (detected), what killed each, and the mutants that survived.
+Surviving mutants make the command fail only if --min is given. If --only names daemon, transport or client, as in
+'daemon/*', mutants of these packages are generated too, and only the package tests run on them.`,
 		Args: cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error {
 			mode, err := mutantsMode(command.Flags())
@@ -82,14 +82,14 @@ are generated too, and only the package tests run on them.`,
 	flags.StringArrayVar(&x.Explore, "explore", nil, "search with chaos explore and these `flags`, instead of the search that each patch names; repeat the flag to try several bounds in turn")
 	flags.Uint64Var(&x.Seeds, "seeds", 200, "number of seeds for each patch of --correct")
 	flags.Uint64Var(&x.From, "from", 1, "seed at which the first search starts; each further search of --bases starts a billion seeds later")
-	flags.IntVar(&x.BaseSeeds, "bases", 1, "number of searches for each mutant, each from its own base seed; the table shows the median search")
+	flags.IntVar(&x.BaseSeeds, "bases", 1, "number of searches for each mutant, each from its own base seed; the table of results shows the search of median length")
 	flags.DurationVar(&x.CPULimit, "cpu", time.Minute, "maximum CPU time for each mutant and base seed")
 	flags.DurationVar(&x.TimeLimit, "time-limit", 0, "start no more searches after this much wall-clock time, and list the remaining mutants; 0 means no limit")
 	flags.Uint64Var(&x.turn, "turn", 0, "index of the mutant to start with, modulo the number of mutants; vary it so that --time-limit does not always skip the same mutants")
 	addJobsFlag(flags, &x.Jobs, "number of mutants to search for in parallel")
 	flags.BoolVar(&x.Shrink, "shrink", false, "also shrink the schedule that found each mutant")
-	flags.StringVar(&x.markdown, "markdown", "", "write the table to this `file`; with --only, --part or --changed, the file's rows for other mutants are kept")
-	flags.StringVar(&x.pace, "pace", "", "compare with an earlier --markdown table in this `file`; fail if finding a mutant takes 200 times as many seeds as there, or if more searches are slow than can be explained by chance")
+	flags.StringVar(&x.markdown, "markdown", "", "write the table of results to this `file`; with --only, --part or --changed, the file's rows for other mutants are kept")
+	flags.StringVar(&x.pace, "pace", "", "compare with an earlier --markdown table in this `file`; fail if a mutant is not found within 200 times the table's number of seeds. Also fail if too many searches, more than chance explains, take over three times that number")
 	g.addFlags(flags)
 	return command
 }

@@ -30,14 +30,14 @@ type generatedSearch struct {
 func (g *generatedSearch) addFlags(flags *pflag.FlagSet) {
 	flags.IntVar(&g.Count, "generate", 0, "generate this `number` of mutants instead of reading patches; --only then takes their IDs, and --cpu defaults to 45s")
 	flags.StringVar(&g.Seed, "sample", "1", "any `text`, such as a commit's hash, that decides which mutants are generated")
-	flags.StringVar(&g.Profiles, "profile", "", "run this comma-separated `list` of profiles (default: all for generated mutants and correct changes, otherwise the profiles that each patch names)")
+	flags.StringVar(&g.Profiles, "profile", "", "run this comma-separated `list` of profiles (default: all profiles with --generate or --correct, otherwise the profiles that each patch names)")
 	commandline.Accumulate(flags, "profile", commandline.SeparatedBy(","))
 	flags.BoolVar(&g.SkipTests, "skip-tests", false, "test generated mutants only with the simulator, and skip the package tests")
 	flags.StringVar(&g.json, "json", "", "write each generated mutant with its result to this `file`, and update it after each result")
 	flags.StringVar(&g.EarlierFile, "survivors", "", "retest the surviving mutants in this `file`, which an earlier --json wrote")
 	flags.StringVar(&g.report, "report", "", "run nothing, and print the report for this `file`, which an earlier --json wrote")
 	flags.StringVar(&g.equivalent, "equivalent", "", "`file` of mutants that don't change behaviour, with an ID and a reason on each line; the kill rates are also printed without these mutants")
-	flags.Float64Var(&g.minimum, "min", 0, "fail if the simulator and the tests together kill less than this `percentage` of the generated mutants that are not equivalent")
+	flags.Float64Var(&g.minimum, "min", 0, "fail if the simulator and the tests together detect less than this `percentage` of the generated mutants, not counting those in --equivalent")
 }
 
 // adopt takes the flags that both kinds of search have.

@@ -40,9 +40,9 @@ func replayCommand() *cobra.Command {
 chaos replay schedule.json --html report.html`,
 		Long: `Run one seed or schedule file again, and print what happens.
 
-` + runNameHelp + `A schedule file (docs/chaos/schedules.md) lists all faults of a run, so it can't be combined with the
-flags that describe a run. If the file names the oracle (checker) that failed, the replay reports whether that oracle
-still fails. The exit code reports the result of the run.
+` + runNameHelp + `A schedule file (docs/chaos/schedules.md) lists all faults of a run, so it can't be combined with
+flags that describe a run, such as --seed. If the file names the oracle (checker) that failed, the replay reports
+whether that oracle still fails. The exit code reports the result of the run.
 
 ` + exitCodesHelp,
 		Args: cobra.MaximumNArgs(1),
@@ -60,7 +60,7 @@ still fails. The exit code reports the result of the run.
 	p.addFlags(command)
 	flags := command.Flags()
 	p.trace.addFlags(flags)
-	flags.Uint64Var(&p.until, "until", 0, "stop after the event with this `number`, which a timeline shows after #, and print the state of all members and clients")
+	flags.Uint64Var(&p.until, "until", 0, "stop after the event with this `number`, and print the state of all members and clients; a timeline shows event numbers as in #990")
 	flags.StringVar(&p.record, saveScheduleFlag, "", "write the faults of the run to this schedule `file`, for chaos replay")
 	commandline.AddAlias(flags, saveScheduleFlag, "record", "")
 	flags.StringVar(&p.history, "history", "", "write the clients' history to this `file`, for chaos check")

@@ -24,7 +24,7 @@ func (t *traceFlags) addFlags(flags *pflag.FlagSet) {
 	flags.IntSliceVar(&t.Servers, "trace-server", nil, "print the events of --trace-details only for the servers with these `numbers`")
 	flags.IntSliceVar(&t.Clients, "trace-client", nil, "print the events of --trace-details only for the clients with these `numbers`")
 	flags.StringSliceVar(&t.Locks, "trace-lock", nil, "print the events of --trace-details only for the locks with these `names`")
-	flags.DurationVar(&t.From, "trace-from", 0, "print only the events from this simulated `time` on, such as 1.5s, as the timeline shows it")
+	flags.DurationVar(&t.From, "trace-from", 0, "print only the events at or after this simulated `time`, such as 1.5s; the timeline shows the time of each event")
 	flags.DurationVar(&t.To, "trace-to", 0, "print only the events up to this simulated `time` (default: the end)")
 }
 

@@ -32,8 +32,8 @@ finding is printed while the seeds are still running. At the end, each finding i
 with the command that explains its shortest run.
 
 To check determinism, one seed in twenty is run again on another thread, and both runs must have the same hash. The
-command also fails if, in fifty or more runs of a profile, a kind of fault never had an effect although it was injected
-at least twenty times (more for some disk faults).
+command also fails if a kind of fault never had an effect in a profile. This check applies once the profile has had
+fifty runs, and the fault was injected twenty times (more often for some disk faults).
 
 With --ledger, the command runs only seeds that the ledger file does not list yet, and records them there, so that each
 invocation tests new seeds (docs/chaos/ledger.md).
@@ -64,13 +64,13 @@ invocation tests new seeds (docs/chaos/ledger.md).
 	}
 	flags := command.Flags()
 	addSeedPlanFlags(flags, &c.SeedPlan)
-	addJobsFlag(flags, &c.Jobs, "maximum number of parallel runs; reduced if processors or memory are short")
+	addJobsFlag(flags, &c.Jobs, "maximum number of parallel runs; fewer run at once if there are not enough processors or memory")
 	flags.BoolVar(&c.Twice, "twice", false, "run every seed twice and compare the hashes, instead of one seed in twenty")
 	flags.BoolVar(&c.StopAtFailure, "stop", false, "stop after the first seed that fails")
 	flags.DurationVar(&c.CPULimit, "cpu", 0, "start no more runs after this much CPU time; 0 means no limit")
 	flags.DurationVar(&c.TimeLimit, "time-limit", 0, "start no more runs after this much wall-clock time; 0 means no limit")
 	addWatchdogFlag(flags, &c.Watchdog)
-	flags.StringVar(&ledger, "ledger", "", "run only seeds that this `file` does not have yet, and record them and their failures in it")
+	flags.StringVar(&ledger, "ledger", "", "keep a record of seeds and their failures in this `file`, and run only seeds that it does not list yet")
 	files.addFlags(flags)
 	return command
 }
@@ -86,7 +86,7 @@ func refuseRunName(command *cobra.Command, arguments []string) error {
 }
 
 func addSeedPlanFlags(flags *pflag.FlagSet, p *campaign.SeedPlan) {
-	flags.StringVar(&p.Profiles, "profile", sim.Profiles()[0].Name, "profile of the runs, or all for a mix of every profile that must pass; with a comma-separated list, successive seeds use its profiles in turn")
+	flags.StringVar(&p.Profiles, "profile", sim.Profiles()[0].Name, "profile of the runs (chaos profiles lists them); the value all selects a mix of all profiles that are expected to pass; with a comma-separated list, successive seeds use its profiles in turn")
 	commandline.Accumulate(flags, "profile", commandline.SeparatedBy(","))
 	flags.StringVar(&p.NodeCounts, "nodes", "", "number of members, 1 to 9; with a comma-separated list, successive seeds use its numbers in turn (default: the profile's)")
 	commandline.Accumulate(flags, "nodes", commandline.SeparatedBy(","))

@@ -30,7 +30,8 @@ goroutine scheduling, map order and random numbers. To check that runs repeat ex
 any failing seed are run twice.
 
 The Go installation is not changed. The first build compiles everything again, and the tests of a package run one at a
-time. The overlay needs an installed ` + overlay.Version + `; otherwise the tests run without it, and a warning says so.`,
+time. The overlay needs an installed ` + overlay.Version + `, and not a toolchain that the go command has
+downloaded. Otherwise chaos prints a warning, and runs the tests without the overlay.`,
 		DisableFlagParsing: true, DisableFlagsInUseLine: true,
 		RunE: func(command *cobra.Command, arguments []string) error {
 			verdict.omitted = hasGoFlag(arguments, "json", "h", "help")

@@ -61,10 +61,10 @@ The command fails if a question in --require is answered with no, and is inconcl
 	flags.DurationVar(&t.Duration, "duration", 0, "keep testing after the first round of faults, until this much time has passed")
 	flags.Uint64Var(&t.Seed, "seed", 1, "seed of the faults")
 	flags.StringArrayVar(&t.Faults, "fault", nil, "a shell `command` that breaks the lock's servers, and returns when they work again; may be repeated")
-	flags.StringArrayVar(&t.servers, "proxy", nil, "put a proxy before the server at this `host:port`, and give drivers its address instead; may be repeated")
+	flags.StringArrayVar(&t.servers, "proxy", nil, "put a proxy in front of the server at this `host:port`, and give the drivers the proxy's address instead of the server's; may be repeated")
 	flags.IntVar(&t.Clients, "clients", 24, "number of drivers that run at once, 3 to 100; fewer drivers give fewer samples for each answer")
 	flags.StringVar(&t.json, "json", "", "write the answers to this `file`, as JSON; - is standard output")
-	flags.StringSliceVar(&t.required, "require", nil, "the comma-separated `questions` whose answer must be yes (default: exclusion; network with --proxy; outage with --fault)")
+	flags.StringSliceVar(&t.required, "require", nil, "comma-separated names of the report's `questions` whose answer must be yes (default: exclusion; network with --proxy; outage with --fault)")
 	addHTMLFlag(flags, &t.html, "the run")
 	return command
 }

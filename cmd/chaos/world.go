@@ -27,14 +27,14 @@ type target struct {
 func (t *target) addFlags(command *cobra.Command) {
 	flags := command.Flags()
 	flags.Uint64Var(&t.seed, "seed", 0, "seed of the run; 0x... is hexadecimal")
-	flags.StringVar(&t.Profile, "profile", sim.Profiles()[0].Name, "profile of the run, from chaos profiles; all means the profile that chaos run --profile all uses for this seed")
+	flags.StringVar(&t.Profile, "profile", sim.Profiles()[0].Name, "profile of the run (chaos profiles lists them); the value all selects the profile that this seed gets in chaos run --profile all")
 	flags.IntVar(&t.Nodes, "nodes", 0, "number of members, 1 to 9 (default: the profile's)")
 	addSizeFlags(flags, &t.WorldOptions)
 }
 
 func addSizeFlags(flags *pflag.FlagSet, o *campaign.WorldOptions) {
 	flags.IntVar(&o.Clients, "clients", 0, "number of clients, 1 to 1000 (default: the profile's)")
-	flags.StringVar(&o.Judge, "oracle", "", "check the run only with the oracle (checker) of this `name` and with lockd's own assertions. The name guarantees selects all oracles except the stricter ones for time, reasons, status, encoding and protocol, and skips the checks of copied disks (default: all)")
+	flags.StringVar(&o.Judge, "oracle", "", "check the run only with the oracle (checker) of this `name` and with lockd's own assertions. The special name guarantees selects all oracles except time-bound, reason, status and encoding, which check more than lockd guarantees. It also skips the extra tests of the log on copies of the disks (default: all)")
 	commandline.AddAlias(flags, "oracle", "judge", "")
 	flags.DurationVar(&o.Duration, "duration", 0, "simulated time with faults, up to 1h; then a majority of the members is repaired, and every client must be served (default: the profile's)")
 }

@@ -28,8 +28,8 @@ func newAccessTest() *cobra.Command {
 only the rules file and the JWT key sets that the file names. It contacts no server.
 
 IDENTITY is cert:NAME, secret:NAME or jwt:ISSUER/SUBJECT. RIGHT is lock, see, revoke or manage. All rights but manage
-need the NAME of a lock. The exit code is 0 if the rules give the right, and 1 if they don't, even if they have
-report-only set.`,
+need the NAME of a lock. The exit code is 0 if the rules give the right, and 1 if they don't, even if the file sets
+report-only.`,
 		Args: takes("IDENTITY", "RIGHT", "[NAME]"),
 	}
 	printer := newPrinter(command)

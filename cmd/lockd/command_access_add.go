@@ -32,8 +32,8 @@ func newAccessAdd() *cobra.Command {
 		Use: "add NAME", Short: "Add a team: its credentials, its rule and its quota", Args: takes("NAME"),
 		Example: `lockd access add billing
 lockd access add video --secret --quota 500`,
-		Long: `Add a team to the directory that lockd setup has written. The team gets a client directory NAME with a certificate or
-a secret, and may take and see the locks whose names begin with NAME/.
+		Long: `Add a team to the directory that lockd setup has written. The team gets a directory NAME with its certificate
+or secret, and may take and see the locks whose names begin with NAME/.
 
 The team's rule and quota are added to each member's access.yaml in the setup directory. Comments in these files are
 kept. The command changes only local files, so copy each access.yaml to its member, and the new directory to the team.`,
@@ -42,7 +42,7 @@ kept. The command changes only local files, so copy each access.yaml to its memb
 	flags := command.Flags()
 	prefixes := flags.String("prefix", "", "comma-separated `prefixes` of the team's locks; several teams may share a prefix, and a missing final slash is added (default: NAME/)")
 	commandline.Accumulate(flags, "prefix", commandline.SeparatedBy(","))
-	flags.IntVar(&plan.Quota, "quota", 0, "maximum `number` of the team's sessions, of its locks and of its waiters (default: the quota that the rules set for everybody, else 10000)")
+	flags.IntVar(&plan.Quota, "quota", 0, "the team may have at most this `number` of sessions, and as many locks and as many waiters (default: the quota that the rules set for everybody, else 10000)")
 	secret := flags.Bool("secret", false, "give the team a secret instead of a certificate")
 	command.RunE = func(command *cobra.Command, arguments []string) error {
 		if plan.Name = arguments[0]; *secret {

@@ -25,7 +25,7 @@ type teamDirectory struct {
 func newTeamDirectory(command *cobra.Command) *teamDirectory {
 	d, flags := &teamDirectory{}, command.Flags()
 	flags.StringVar(&d.cluster, "into", "", "`directory` from lockd setup (default: the working directory if lockd setup wrote it, else "+clusterName+")")
-	flags.StringVar(&d.rulesFile, "access-rules", "", "edit this rules `file` instead of those in the directory")
+	flags.StringVar(&d.rulesFile, "access-rules", "", "edit this rules `file` instead of the members' access.yaml files in the setup directory")
 	return d
 }
 

@@ -17,8 +17,8 @@ func newAccessWhoAmI() *cobra.Command {
 	command := &cobra.Command{
 		Use: "whoami", Short: "Show this client's identity and its rights", Args: takes(),
 		Long: `Show the identity that this client's credential or certificate proves, and its rights and quotas under the
-rules. The answer comes from the first server that responds and from that server's rules, so no leader is needed. The
-exit code is 77 if that server enforces its rules and can't identify the client.`,
+rules. The first server that responds answers from its own copy of the rules, so no leader is needed. The exit code is
+77 if that server enforces its rules and can't identify the client.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(*cobra.Command, []string) error {

@@ -29,7 +29,7 @@ func newAcquire() *cobra.Command {
 		Short:   "Acquire a lock that lasts for its TTL",
 		Example: "token=$(lockd acquire -q --ttl 1m app/report)",
 		Long: `Acquire a lock in a new session, print its token, and exit. The lock stays held until you run lockd release, or
-until the TTL, counted from this command's exit, runs out. lockd renew SESSION restarts the TTL. While this command
+until the TTL runs out. The TTL starts when this command exits. lockd renew SESSION restarts the TTL. While this command
 waits for the lock, it renews the session itself. With --at-most, lockd renew fails once the lock has been held for that
 duration. After a release, the empty session stays in lockd sessions until its TTL has passed.
 

@@ -42,8 +42,8 @@ func newHistory() *cobra.Command {
 		Long: `List the last grants of a lock, the newest first: who held it, from when, for how long, how long the holder had
 waited, and how each grant has ended.
 
-Members have limited memory for histories and drop old grants, so the last line says since when the list is complete.
-For a durable record, use the members' logs (lockd serve --log-events).`,
+Members have limited memory for histories and drop old grants, so the last line gives the time since which no grant is
+missing. For a durable record, use the members' logs (lockd serve --log-events).`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {

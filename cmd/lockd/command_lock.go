@@ -31,18 +31,18 @@ command finds the fencing token in LOCKD_TOKEN, and the lock's name in LOCKD_NAM
 running are terminated before the lock is released. The command is not run by a shell: for pipes or &&, write -- sh -c
 'LINE'. A duration without a unit is in seconds.
 
-For a short job that is scheduled on several machines, use -n with --at-least. As a margin, take the clock skew between
-the machines plus twenty seconds. --at-least must be longer than this margin, and shorter than the job's interval minus
-the margin.
+For a short job that is scheduled on several machines, use -n with --at-least. Add twenty seconds to the clock skew
+between the machines to get a margin. --at-least must be longer than this margin, and shorter than the job's interval
+minus the margin.
 
 With --seats, the command finds its seat number, starting at 1, in LOCKD_SEAT. If you name several locks (up to 16), the
 command starts when all of them are held, and LOCKD_TOKENS lists their tokens in the order of the arguments. LOCKD_TOKEN
 and LOCKD_NAME then refer to the first lock.
 
 If the lock is revoked, or no server can be reached for most of the TTL, the command and its child processes get SIGTERM
-and then SIGKILL before the lease ends, and the exit code is 74. lockd can't stop the command while the whole machine is
-paused. Nor can it stop a command of another user, so write sudo lockd lock, and not lockd lock -- sudo. Only a resource
-that checks the token is safe in every case.`,
+and then SIGKILL before the lease ends. The exit code is then 74. lockd can't stop the command while the whole machine
+is paused. Nor can it stop a command that runs as another user, so write sudo lockd lock, and not lockd lock -- sudo.
+Only a resource that checks the token is safe in every case.`,
 		Args: func(command *cobra.Command, arguments []string) error {
 			// Without the dashes, lockd would take the command's options for its own.
 			if dash := command.ArgsLenAtDash(); dash < 1 || dash == len(arguments) {

@@ -25,7 +25,7 @@ func newMember() *cobra.Command {
 	group.Long = `List and change the members of the cluster. The cluster makes one change at a time, and further changes wait. The
 commands warn before a change after which one more failure would stop the cluster.
 
-To replace a member whose machine is permanently lost, start a new one with an unused --id and with --join. The new
+To replace a member whose machine is permanently lost, start a new member with an unused --id and with --join. The new
 member logs its incarnation (the random ID of its data directory), which lockd member replace needs. A machine that has
 only lost its data directory can keep its --id.
 
@@ -54,9 +54,9 @@ type memberList struct {
 func newMemberList() *cobra.Command {
 	command := &cobra.Command{
 		Use: "list", Short: "List the members as the leader sees them", Args: takes(),
-		Long: `List the members as the leader sees them. A learner receives the log, and becomes a voter when it has caught up. A
-learner that is too slow is not promoted. A member that is leaving still counts as a voter until the change is complete.
-The exit code is 69 if no leader is found.`,
+		Long: `List the members as the leader sees them. A learner receives the log, and becomes a voter when it has caught
+up. A learner that can't keep up with the log is not promoted. A member that is leaving still counts as a voter until
+the change is complete. The exit code is 69 if no leader is found.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(*cobra.Command, []string) error {
@@ -177,7 +177,7 @@ other members. To replace an existing member, use lockd member replace.`,
 }
 
 func addIncarnationFlag(command *cobra.Command) *string {
-	return command.Flags().String("incarnation", "", "hexadecimal `number` that identifies the new member's data directory, from its log; required")
+	return command.Flags().String("incarnation", "", "hexadecimal `number` that identifies the new member's data directory; the member prints it in its log messages; required")
 }
 
 // parseNewMember reads ID=HOST:PORT and the value of --incarnation.
@@ -197,9 +197,9 @@ func newMemberUpdate() *cobra.Command {
 	command := &cobra.Command{
 		Use: "update ID=HOST:PORT", Short: "Change a member's address", Args: takes("ID=HOST:PORT"),
 		Example: "lockd member update 3=10.0.0.9:7401",
-		Long: `Change the address that the other members try first when they connect to a member. The other members also try
-the address in their own --peers, and the address that the member announces: its own entry in its --peers. You need this
-command only if the announced address does not work for the others, or if the member is not running.`,
+		Long: `Change the address that the other members try first when they connect to a member. They also try the address in
+their own --peers, and the address that the member announces, which it takes from its own --peers. You need this command
+only if the announced address does not work for the others, or if the member is not running.`,
 	}
 	change := newMemberChange(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {
@@ -256,7 +256,7 @@ func newMemberPromote() *cobra.Command {
 	command := &cobra.Command{
 		Use: "promote ID", Short: "Promote a learner to a voter immediately", Args: takes("ID"),
 		Example: "lockd member promote 4",
-		Long:    "Promote a learner to a voter immediately, even if it is too slow. Requests may then be delayed whenever the majority depends on this slow member.",
+		Long:    "Promote a learner to a voter immediately, even if it can't keep up with the log. Requests may then be delayed whenever the majority depends on this slow member.",
 	}
 	change := newMemberChange(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {

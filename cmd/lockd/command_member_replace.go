@@ -32,7 +32,7 @@ directory.
 If OLD does not respond, it is removed first, so that a failure of NEW can't stop the cluster. If OLD is healthy, it is
 removed last, when NEW has caught up.
 
-The command waits without a limit while NEW is catching up, and for --timeout if anything else blocks the replacement.
+The command waits as long as NEW is catching up. If anything else blocks the replacement, it fails after --timeout.
 After an interruption or an error, run it again with the same arguments: it continues where it stopped.`,
 	}
 	incarnation, change := addIncarnationFlag(command), newMemberChange(command)

@@ -22,9 +22,9 @@ import (
 )
 
 const newClusterHelp = `All sessions and locks are lost, so clients have to acquire their locks again. The tokens of the
-new cluster are higher than all tokens of the cluster that wrote %[1]s, including any that the old cluster granted
-later. Resources that compare tokens therefore refuse the old cluster's holders. The new tokens begin at a random
-number, which is chosen when you run the command with --confirm.
+new cluster are higher than all tokens of the cluster that wrote %[1]s, even those granted after %[1]s was written.
+Resources that compare tokens therefore refuse the old cluster's holders. The new tokens begin at a random number, which
+is chosen when you run the command with --confirm.
 
 %[2]s
 
@@ -36,8 +36,8 @@ Without --confirm, the command only prints what will be lost. With --confirm, it
 each member in --members, and prints the commands that install each subdirectory as its member's data directory. Never
 start two copies of the same subdirectory.
 
-Members find each other through --peers, and through the addresses that the new cluster stores: those given in
---members, as in 1=10.0.0.1:7401, and those in %[1]s.`
+Members find each other through --peers, and through addresses that are stored in the new cluster's data. These come
+from --members, as in 1=10.0.0.1:7401, and from %[1]s.`
 
 // The advice about --above, in the words of the manual. A directory records the clusters that were recovered from it,
 // and a backup can't.

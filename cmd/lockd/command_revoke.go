@@ -52,10 +52,10 @@ func newRevoke() *cobra.Command {
 		Use: "revoke NAME --reason TEXT", Short: "Take a lock from its holder, safely", Args: takes("NAME"),
 		Example: `lockd revoke app/report --reason "hangs in the upload"`,
 		Long: `Take a lock from its holder, such as a job that is stuck. The holder learns at its next renewal who has revoked
-the lock and why; lockd lock then ends its command. The lock stays unavailable until the holder has stopped and given it
-back, or until the holder's current lease has run out. A holder that ignores the revocation keeps working, and only a
-resource that checks tokens is safe from its writes. lockd revoke prints the latest time at which the lock will be
-available, and exits without waiting.
+the lock and why; if the holder is lockd lock, it then stops its command. The lock stays unavailable until the holder
+has stopped and released it, or until the holder's current lease has run out. A holder that ignores the revocation keeps
+working, and only a resource that checks tokens is safe from its writes. lockd revoke prints the latest time at which
+the lock will be available, and exits without waiting.
 
 The command looks up the current grant, and revokes only that one. To be sure that you revoke the grant that you saw in
 lockd show, pass its token as --token. The command is then safe to retry. With access rules, the lookup needs the "see"

@@ -63,14 +63,14 @@ entry added. It logs the arguments for lockd member add. To replace a member, se
 
 A new cluster begins with token 1. If resources have seen tokens of an earlier cluster, bootstrap all members with the
 same --above, so that the new tokens are higher than the old ones. If you give --above to a member of a cluster that was
-bootstrapped without it, the member exits with 64, or keeps waiting if it has --join.
+bootstrapped without it, the member exits with 64. With --join, it keeps waiting to join instead.
 
 Without TLS files, a member listens only on loopback addresses, unless --insecure is given.
 
 Certificates, keys, CA certificates and access rules are reloaded when their files change, and immediately on SIGHUP,
 without dropping connections. All other settings are read only at startup. SIGHUP never stops a member, so the member
-keeps running if you close its terminal. If a new certificate lacks an advertised host or a needed key usage that the
-old one has, the member keeps the old certificate until that expires or the member restarts.
+keeps running if you close its terminal. A member does not load a new certificate that drops an advertised host or a
+needed key usage, until the old certificate expires or the member restarts.
 
 --check reads the settings and the files that they name, changes nothing, and exits with the code that a real start
 would give. It also exits with 71 if a certificate is expired or not yet valid, and warns if other members or clients
@@ -133,10 +133,10 @@ func newServeFlags(command *cobra.Command) *serveFlags {
 	flags.StringVar(&s.accessRules, "access-rules", "", "`file` with the access rules; without it, every client that can connect has all rights")
 	flags.BoolVar(&s.publicMetrics, "public-metrics", false, "with --client-ca: serve /metrics without a client certificate, too")
 	flags.BoolVar(&s.identityMetrics, "identity-metrics", false,
-		"show the names and usage of up to 100 identities in /metrics; any client with a certificate can read them, and so can everybody else with --public-metrics or without --client-ca")
+		"show the names and usage of up to 100 identities in /metrics. Any client with a certificate can read them. If --public-metrics is set or --client-ca is not, everybody can read them")
 	flags.BoolVar(&s.insecure, "insecure", false, "allow non-loopback addresses without TLS; anyone who can connect can then acquire and release all locks")
 	s.electionTimeout = addDurationFlag(flags, "election-timeout", 300*time.Millisecond,
-		"how long a follower waits for the leader before it starts an election; must be the same on all members. The default adapts to slow links and disks, unless --heartbeat is given")
+		"how long a follower waits for the leader before it starts an election; must be the same on all members. If neither this flag nor --heartbeat is given, the timeout adapts to slow links and disks")
 	s.heartbeat = addDurationFlag(flags, "heartbeat", 50*time.Millisecond, "interval between the leader's heartbeats; must be the same on all members")
 	s.timed = func() bool { return flags.Changed("election-timeout") || flags.Changed("heartbeat") }
 	s.memory = addMemoryFlag(flags)

@@ -77,9 +77,9 @@ func newShow() *cobra.Command {
 	command := &cobra.Command{
 		Use: "show NAME", Short: "Show a lock's holder and its queue", Args: takes("NAME"),
 		Example: "lockd show app/report",
-		Long: `Show a lock's holder, its token, since when it has the lock, and the time left until its session expires. The
-waiters are listed next, in queue order and with their waiting times. For a semaphore or a shared lock the command lists
-all holders, each with its place: the queue number that lockd revoke and lockd release take as --place.
+		Long: `Show a lock's holder and token, when the lock was granted, and the time left until the holder's session
+expires. The waiters are listed next, in queue order and with their waiting times. For a semaphore or a shared lock the
+command lists all holders, each with its place: the queue number that lockd revoke and lockd release take as --place.
 
 If the lock was revoked, the command shows by whom and why, and the maximum time until the next waiter can get the lock.
 

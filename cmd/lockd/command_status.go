@@ -112,20 +112,21 @@ func newStatus() *cobra.Command {
 		Use: "status", Short: "Show the leader, and the state of each server", Args: takes(),
 		Example: `lockd status --config lockd-cluster/admin/lockd.yaml
 lockd status --await-spare 5m   # before you stop a member`,
-		Long: `Show the leader, and the state of each server at --endpoints. The remaining members are listed next, as the
-leader sees them. Warnings report members that can't be reached or might not start again, damaged logs, slow disks and
-links, mixed releases, and the time left of --grant-delay after a recovery. A line says whether the servers have access
-rules and enforce them. Further warnings appear if the rules differ between members or seem to have a typo, if JWT keys
-can't be fetched, and if an identity is near its quota or has to renew its certificate.
+		Long: `Show the leader, and the state of each server at --endpoints. Members that are not at --endpoints are listed
+next, as the leader sees them. Warnings report members that can't be reached or might not start again, damaged logs,
+slow disks and links, and members that run different releases. After a recovery, a warning shows how much of
+--grant-delay is left. A line says whether the servers have access rules and enforce them. Further warnings report rules
+that differ between members or seem to have a typo, JWT keys that can't be fetched, and identities that are near their
+quota or must renew their certificates.
 
 LAG is the number of log entries that a member lacks, DISK is the typical time to write and fsync a record, and LINKS is
 the typical round-trip time to each other member. The exit code is 69 if no leader is known, and 77 if the servers deny the
 request.
 
-Before you stop a member, use --await-spare. If a leader is known, the exit code is then 0 only if the cluster can
-survive the failure of one more voter (it has a spare voter), and 75 otherwise. A voter that has lost its data, or can't
-serve every client, counts as failed. To repair such a member, restart it without this check, as docs/runbook.md
-describes.`,
+Before you stop a member, use --await-spare. The exit code is then 0 only if the cluster has a spare voter: that is, it
+can survive the failure of one more voter. With a leader but no spare voter, the code is 75. A voter that has lost its
+data, or can't serve every client, counts as failed. To repair such a member, restart it without this check, as
+docs/runbook.md describes.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	wait := addDurationFlag(command.Flags(), "await-spare", 0, "wait up to this long until the cluster can survive the failure of one more voter, and fail otherwise; 0s checks once")
@@ -270,11 +271,10 @@ type transferred struct {
 func newTransferLeader() *cobra.Command {
 	command := &cobra.Command{
 		Use: "transfer-leader [ID]", Short: "Transfer leadership to another member", Args: takes("[ID]"),
-		Long: `Transfer leadership to the member ID, or else to the member with the most complete log, and print the new leader.
+		Long: `Transfer leadership to the member with this ID (default: the one with the most complete log), and print the new leader.
 
 The transfer is refused if the target does not answer the leader. Writes pause during a transfer, so the command does
-not retry a failed transfer. After a failure the leader also delays further transfers, so that failed ones take at most
-a fifth of its time.`,
+not retry a failed transfer. The leader also refuses further transfers for four times as long as the failed one took.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	command.RunE = func(_ *cobra.Command, arguments []string) error {

@@ -27,8 +27,8 @@ func newTop() *cobra.Command {
 		Example: `lockd top app/
 lockd top --depth 2 --for 1m --output json`,
 		Long: `Show the locks whose names begin with PREFIX, ordered by the time that callers have waited for them, and then
-by the time held. The figures are totals since the command started. They include waits and holds that are still running,
-and the full length of any that were already running at the start.
+by the time held. The figures are totals since the command started. Waits and holds that have not ended yet are
+included. Those that began before the command started count with their full length.
 
 On a terminal the table is redrawn every second, until the command is interrupted. With --for, with --output json or
 without a terminal, it is printed once. --timeout limits only the initial read of the locks' state.`,
@@ -36,8 +36,8 @@ without a terminal, it is printed once. --timeout limits only the initial read o
 	flags := command.Flags()
 	top := topCommand{
 		printer: newPrinter(command), servers: newServerFlags(command),
-		period: addDurationFlag(flags, "for", 5*time.Second, "watch for this long and print once; 0 prints the present state"),
-		depth:  flags.Int("depth", 0, "group the names by this `number` of leading parts, each of which ends with / or :"),
+		period: addDurationFlag(flags, "for", 5*time.Second, "collect figures for this long, then print them once; 0 prints the current state without waiting"),
+		depth:  flags.Int("depth", 0, "group the locks by this `number` of leading parts of their names; a part ends with / or :, so 1 groups app/a with app/b"),
 		limit:  flags.Int("limit", 20, "the maximum `number` of locks or groups to show"),
 	}
 	command.RunE = func(_ *cobra.Command, arguments []string) error {

@@ -62,8 +62,8 @@ too far behind the events, it says so and prints the current state again. --time
 After that, the command prints a warning if no server answers for ten seconds. If you pipe the output into a program
 that exits, such as head, the command exits within about three seconds (on Windows, when it next prints a line).
 
-With --output json each line is one event, and a progress event is printed after three seconds without any other. To
-resume where an earlier lockd watch stopped, pass the cursor field of its last line as --from.`,
+With --output json each line is one event. If nothing happens for three seconds, a progress event is printed. To resume
+where an earlier lockd watch stopped, pass the cursor field of its last line as --from.`,
 	}
 	printer, servers := newPrinter(command), newServerFlags(command)
 	from := command.Flags().String("from", "", "begin after the event with this `cursor`, instead of with the present state")
