@@ -299,8 +299,8 @@ With the package's data directory, %s:
 const packageData = "/var/lib/lockd"
 
 // setOldFilesAside leaves subdirectories alone: lost+found, and the new directories if they were written there. It
-// fails if it is run again, so that a member that has started is not put back to its first state.
-const setOldFilesAside = "systemctl stop lockd && mkdir -p " + packageData + " && mkdir " + packageData + ".old && find " +
+// fails if it is run again, so that a member that has started is neither stopped nor put back to its first state.
+const setOldFilesAside = "mkdir -p " + packageData + " && mkdir " + packageData + ".old && systemctl stop lockd && find " +
 	packageData + "/ -maxdepth 1 -type f -exec mv -t " + packageData + ".old {} +"
 
 // tokenPromise says exactly when the new tokens are higher than the old ones.

@@ -35,6 +35,7 @@ var lifeOfACluster = []operatorPage{
 	{name: "operate/deploy.md", replace: []string{"$ lockd init\n", "$ lockd init --timeout 1m\n"}},
 	{name: "operate/members.md", replace: []string{
 		"--incarnation 8c1f03a2b6d94e57", "--incarnation $(incarnation 4)",
+		"--incarnation 27d94c0be61f35a8", "--incarnation $(incarnation 4)",
 		"--incarnation 5be20d7741a9c86f", "--incarnation $(incarnation 2)",
 	}},
 	{name: "operate/certificates.md", replace: withMember4},

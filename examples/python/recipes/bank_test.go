@@ -75,11 +75,11 @@ type bank struct {
 
 var accounts atomic.Int32 // the banks share a cluster, so their locks need different names
 
-func openBank(t *testing.T, r recipe, arguments []string, lockd string) *bank {
+func openBank(t *testing.T, r recipe, arguments []string, lockd string, withTimeout bool) *bank {
 	s, account := r.server, fmt.Sprint(accounts.Add(1))
 	address, name := s.Address(t), "bank"+account
 	setUp := []string{"CREATE DATABASE " + name}
-	if s == postgres {
+	if s == postgres && withTimeout {
 		setUp = append(setUp, strings.NewReplacer("app", s.user, "shop", name).Replace(block(t, preparation, "ALTER ROLE")))
 	}
 	s.execute(t, s.Source(address), setUp...)

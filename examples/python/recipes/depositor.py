@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import os
 import pathlib
@@ -163,19 +164,30 @@ def as_task(task: Any) -> Callable[[str], object]:
 
 def with_sqlalchemy() -> Application:
     sql, orm = import_module("sqlalchemy"), import_module("sqlalchemy.orm")
-    engine, base = sql.create_engine(DATABASE.geturl()), orm.declarative_base()
-    sessions = orm.sessionmaker(engine)
-    sql.event.listen(engine, "before_cursor_execute", lambda *event: reach_statement(event[2]))
-    sql.event.listen(engine, "commit", lambda _: reach("commit", only_after="write"))
-    sql.event.listen(sessions, "after_commit", lambda _: reach("release", only_after="commit"))
+    base = orm.declarative_base()
+    sql.event.listen(sql.engine.Engine, "before_cursor_execute", lambda *event: reach_statement(event[2]))
+    sql.event.listen(sql.engine.Engine, "commit", lambda _: reach("commit", only_after="write"))
+    sql.event.listen(orm.Session, "after_commit", lambda _: reach("release", only_after="commit"))
 
     class Account(base):  # type: ignore[valid-type,misc]
         __tablename__ = "account"
         id = sql.Column(sql.Integer, primary_key=True)
         balance = sql.Column(sql.BigInteger)
 
-    deposit = load(Account=Account, Base=base, Session=sessions)["deposit"]
-    return Application(lambda: base.metadata.create_all(engine), retried(lambda: deposit(int(ACCOUNT))))
+    def load_with(sessions: object) -> Callable[[], Any]:
+        deposit = load(Account=Account, Base=base, Session=sessions)["deposit"]
+        return lambda: deposit(int(ACCOUNT))
+
+    if not DATABASE.scheme.endswith(("asyncpg", "aiomysql")):
+        engine = sql.create_engine(DATABASE.geturl())
+        return Application(lambda: base.metadata.create_all(engine), retried(load_with(orm.sessionmaker(engine))))
+    extension, run = import_module("sqlalchemy.ext.asyncio"), asyncio.new_event_loop().run_until_complete
+    engine = extension.create_async_engine(DATABASE.geturl())
+    deposit = load_with(orm.sessionmaker(engine, class_=extension.AsyncSession))
+    return Application(
+        lambda: run(sql.util.greenlet_spawn(base.metadata.create_all, engine.sync_engine)),
+        retried(lambda: run(deposit())),
+    )
 
 
 raise_mark = fence.raise_mark

@@ -47,6 +47,8 @@ var recipes = []recipe{
 	{bullMQ, postgres, ""},
 	{sqlAlchemy, postgres, "psycopg2"},
 	{sqlAlchemy, mysql, "pymysql"},
+	{sqlAlchemy, postgres, "asyncpg"},
+	{sqlAlchemy, mysql, "aiomysql"},
 	{anyORM, postgres, ""},
 	{atomicRequests, postgres, "psycopg2"},
 	{atomicRequests, mysql, "pymysql"},
@@ -63,9 +65,10 @@ func TestRecipes(t *testing.T) {
 	lockd := lockdtest.Start(t).Configs[1].HTTPAddress
 	for _, r := range recipes {
 		run := func(variant, code string, test func(*testing.T, *bank)) {
-			t.Run(strings.Join([]string{r.heading, r.server.scheme, variant}, ","), func(t *testing.T) {
+			t.Run(strings.Join([]string{r.heading, r.server.scheme, r.driver, variant}, ","), func(t *testing.T) {
 				t.Parallel()
-				test(t, openBank(t, r, r.command(t, code), lockd))
+				withTimeout := variant != "unguarded" // which loses nothing if the database ends the paused transaction
+				test(t, openBank(t, r, r.command(t, code), lockd, withTimeout))
 			})
 		}
 		printed := r.code(t)
@@ -78,7 +81,7 @@ func TestRecipes(t *testing.T) {
 		if r.server == postgres && plainRead != printed {
 			run("plain read", plainRead, r.isExact)
 		}
-		if r.server == postgres && r.heading == sqlAlchemy {
+		if r.heading == sqlAlchemy && r.driver == "psycopg2" {
 			run("read rolled back", strings.Replace(printed, "Session.begin()", "Session()", 1), func(t *testing.T, b *bank) {
 				b.wakeDuringTheNextWork()
 				require.Less(t, b.balance(), b.deposited)
@@ -142,10 +145,21 @@ func (r recipe) code(t *testing.T) string {
 		job = regexp.MustCompile(`(?s)async function guarded.*?\n}\n`).ReplaceAllLiteralString(job, block(t, anyORM, "guarded"))
 		return fmt.Sprintf(sequelize, block(t, anyORM, "INSERT")) + job
 	case sqlAlchemy:
-		return block(t, preparation, "sqlalchemy") + block(t, sqlAlchemy, "")
+		job := block(t, sqlAlchemy, "")
+		if r.driver == "asyncpg" || r.driver == "aiomysql" {
+			job = withAsyncio.Replace(job)
+		}
+		return block(t, preparation, "sqlalchemy") + job
 	}
 	return block(t, preparation, "django") + block(t, r.heading, "")
 }
+
+// withAsyncio makes the changes that the page describes below the recipe for SQLAlchemy.
+var withAsyncio = strings.NewReplacer(
+	"def deposit", "async def deposit", "with ", "async with ",
+	"session.get(Account, account_id)", "(await session.get(Account, account_id))",
+	"fence.raise_mark(session, ", "await session.run_sync(fence.raise_mark, ",
+)
 
 // sequelize sends the statements of the job for BullMQ through Sequelize.
 const sequelize = `import { Sequelize } from "sequelize";

@@ -39,9 +39,9 @@ func TestReleasedBinaryIsUpgradedAndRestoredWithoutOtherWarnings(t *testing.T) {
 // warningsWithASpare leaves out slow disks and links, which depend on the machine.
 func warningsWithASpare(t *testing.T, c *cluster) []string {
 	status := ask[struct {
-		Warnings, Slow []string
+		Warnings       []string
 		AccessWarnings []string `json:"access_warnings"`
 	}](t, c, "status", "--await-spare", "1m")
-	isSlow := func(warning string) bool { return warning == strings.Join(status.Slow, "\n") }
+	isSlow := func(warning string) bool { return strings.HasPrefix(warning, "slow ") }
 	return append(slices.DeleteFunc(status.Warnings, isSlow), status.AccessWarnings...)
 }
