@@ -54,7 +54,7 @@ for await (const line of lines) {
   last = undefined;
   if (line !== "repeat") depositId = randomUUID();
   const completed = new Promise((resolve) => worker.once("completed", resolve));
-  await queue.add("deposit", { accountId, depositId }, { attempts: 10, backoff: 1000 });
+  await queue.add("deposit", { accountId, depositId }, { attempts: 10, backoff: { type: "exponential", delay: 1000 } });
   await completed;
   console.log("deposited");
 }
