@@ -44,10 +44,10 @@ from --members, as in 1=10.0.0.1:7401, and from %[1]s.`
 const (
 	aboveForBackup = `If the cluster was recovered or restored since this backup was taken, add --above with the highest token that you
 know of. Otherwise the new tokens may be lower than those that your resources have seen. You also need --above if this
-same backup was restored before, or if a cluster was bootstrapped with --above since.`
+same backup was restored before, or if you have bootstrapped a cluster with --above after taking the backup.`
 	aboveForDirectory = `If the cluster was recovered or restored since this directory was last used, add --above with the highest token that
 you know of. Otherwise the new tokens may be lower than those that your resources have seen. You also need --above if a
-copy of this directory was recovered before, or if a cluster was bootstrapped with --above since.`
+copy of this directory was recovered before, or if you have bootstrapped a cluster with --above after its last use.`
 	aboveGiven = `If the cluster was recovered or restored since the token in --above was granted, give --above the highest token that
 you know of. Otherwise the new tokens may be lower than those that your resources have seen.`
 )
