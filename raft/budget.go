@@ -6,9 +6,9 @@ type budget struct {
 	bytes  int64
 }
 
-// SmallestBudget returns the member with the smallest Config.Budget among this member and the voters, and that budget.
-// For a voter that is down, SmallestBudget uses the budget that the voter last reported to this process, because the
-// state must still fit on that voter when it returns. The returned budget is zero if none of these members has a limit.
+// SmallestBudget returns the ID and the Config.Budget of the member with the smallest budget. It considers this member
+// and all voters, and the returned budget is zero if none of them has a limit. If a voter is down, the last budget that
+// it reported to this process still applies, because the state must fit on that voter when it returns.
 func (n *Node) SmallestBudget() (ID, int64) {
 	return n.measured.smallestBudget.member, n.measured.smallestBudget.bytes
 }

@@ -9,10 +9,10 @@ import (
 // Node.Reconfigure returns these errors when it refuses a membership change. A refused change has had no effect.
 var (
 	// ErrNoCommitYet means that the leader has not yet committed an entry of its own term. Until then the leader does
-	// not know the commit index, and so does not know which membership it would change. In a Raft with single-server
-	// changes, changing the membership before that first commit is unsafe (Ongaro's 2015 correction to thesis §4.1).
-	// This package avoids that bug anyway, because every change needs a majority of the old voters. It still waits for
-	// the first commit, because that keeps the safety proof short.
+	// not know the commit index, and so does not know which membership it would change. A Raft with single-server
+	// changes must wait for that commit to be safe (Ongaro's 2015 correction to thesis §4.1). This package would be
+	// safe without waiting, because every change needs a majority of the old voters. It waits to keep the safety proof
+	// short.
 	ErrNoCommitYet = errors.New("raft: nothing is committed in this term yet")
 	// ErrChanging means that another change is in progress. If a second change were allowed, three memberships would be
 	// in force at once.

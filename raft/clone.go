@@ -2,11 +2,9 @@ package raft
 
 import "slices"
 
-// Clone returns a second node in the same state, so that a model checker can step the two with different inputs. Both
-// nodes share the source of randomness. Call Drain on n before cloning it.
-//
-// Entries, messages and snapshots are immutable and are shared. Everything that is appended to or modified in place is
-// copied.
+// Clone returns a second node in the same state, so that a model checker can give the two nodes different inputs. Call
+// Drain on n before cloning it. The nodes share the source of randomness, and also entries, messages and snapshots,
+// which are immutable. All other state that can change is copied.
 func (n *Node) Clone() *Node {
 	n.mustBeDrained()
 	c := *n

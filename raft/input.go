@@ -26,10 +26,10 @@ type Timeout struct{}
 // broke.
 type Unreachable struct{ Member ID }
 
-// Closed reports that a member closed the connection on which it sends, as happens when its process exits. Closed is
-// only a hint. If the member is this node's leader, this node starts a pre-vote soon instead of waiting for the
-// election timeout. Members that still hear from the leader reject that pre-vote. If this node has promised the leader
-// a lease, it first waits for the lease to expire.
+// Closed reports that another member closed the connection on which it sends to this node, as happens when its process
+// exits. Closed is only a hint. If that member is the leader, this node starts a pre-vote soon instead of waiting for
+// the election timeout. Members that still hear from the leader reject that pre-vote. If this node has promised not to
+// elect another leader for some time (see Lease), it first waits until that time is over.
 //
 // If this node is the leader, it treats the member as unhealthy until the member answers again. That matters when the
 // leader checks whether a membership change would leave a working quorum (see ErrQuiet).

@@ -7,9 +7,9 @@ import "slices"
 // these by TermGap, and goes on as a member with a damaged log (repair.go). docs/internals/raft.md says why this is
 // enough, and who must answer.
 
-// TermGap is used by a member whose disk has lost its vote. That member asks the others for their terms, and moves to
-// the highest reported term plus TermGap. The new term is then higher than any term in which the member can have voted.
-// That is because no candidate can run TermGap elections without another member noticing any of them.
+// TermGap is the number of terms that a member skips after its disk has lost its vote. The member asks the others for
+// their terms, and moves to the highest reported term plus TermGap. The new term is higher than any term in which the
+// member can have voted, because no candidate can run TermGap elections without another member noticing one.
 const TermGap = 1 << 20
 
 // lostVote is what a member knows of the others' terms while it abstains.
@@ -129,12 +129,11 @@ func (n *Node) takeNewTerm() {
 	n.damage.claim = LostVoteClaim(n.log.last(), n.term)
 }
 
-// LostVoteClaim is for a member whose disk has lost its last record, and that therefore no longer knows where its log
-// ended. LostVoteClaim returns an upper bound for that end, called the member's claim. When the member votes, it
-// compares the candidate's log with the claim instead of with its own log. last is the last index that the member can
-// read, and term is the new term that the member has moved to (see TermGap). Every entry that the member ever held is
-// from an earlier term. So a candidate's log is as up to date as the claim only if it has an entry that is newer than
-// all entries that the member may have lost.
+// LostVoteClaim returns an upper bound for the end of a member's log after the member's disk has lost its last record.
+// last is the last index that the member can read, and term is the new term that it has moved to (see TermGap).
+//
+// When the member votes, it compares the candidate's log with this bound instead of with its own log. All entries that
+// the member may have lost are from earlier terms, so a candidate gets the vote only if it has a newer entry.
 func LostVoteClaim(last Index, term Term) Position { return Position{last + 1, term} }
 
 // InDoubt reports whether this member neither votes nor acknowledges entries because its disk has lost its last record,

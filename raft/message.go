@@ -231,8 +231,9 @@ type ReadIndexReply struct {
 	Term  Term
 	Ask   uint64
 	Index Index
-	// Leased says that the leader may still be relying on a lease that it asked for earlier. If Leased is false, a
-	// restarted follower need not wait for the end of a lease that it may have promised before the restart.
+	// Leased says that the leader may still be relying on a lease: the followers' promise not to elect another leader
+	// for some time. A restarted follower normally waits until any such promise from before the restart has expired. If
+	// Leased is false, the follower need not wait.
 	Leased bool
 	Last   Index // the end of the leader's log
 }

@@ -128,9 +128,9 @@ func (l *leaderState) hasPendingReads() bool {
 	return false
 }
 
-// Ask makes a leader start a heartbeat round with the next Drain. It returns the round's number, or zero if this node
-// is not the leader. Use Ask to get up-to-date versions from the followers. Once a follower's FollowerStatus.Told has
-// reached the returned number, its FollowerStatus.Version comes from a reply that was sent after this call.
+// Ask makes a leader start a round of heartbeats with the next Drain, so that the followers report their Config.Version
+// again. It returns the round's number, or zero if this node is not the leader. Once a follower's FollowerStatus.Told
+// has reached that number, its FollowerStatus.Version comes from a reply that was sent after this call.
 func (n *Node) Ask() uint64 {
 	if n.role != Leader {
 		return 0

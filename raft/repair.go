@@ -27,9 +27,9 @@ type Damage struct {
 	// End is the position of the log's last entry before the damage occurred. If that position is uncertain, End is an
 	// upper bound for it.
 	End Position
-	// Behind holds the readable entries after the hole, grouped into runs in ascending order of index. The entries of
-	// one run have consecutive indexes and were all in the log at the same time: a run never mixes entries from before
-	// and after a truncation.
+	// Behind holds the readable entries after the hole, in ascending order of index. The entries of one inner slice
+	// have consecutive indexes and were all in the log at the same time: a slice never mixes entries from before and
+	// after a truncation of the log.
 	Behind [][]Entry
 	// Doubt reports that the member's last record, which may have held a vote, is lost. The member must then abstain:
 	// it neither votes nor acknowledges entries. Its term, its vote and End are uncertain, and the rest of Stored holds

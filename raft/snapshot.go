@@ -43,10 +43,10 @@ func (n *Node) SnapshotAt(index Index) Snapshot {
 	return Snapshot{Index: index, Term: n.log.term(index), Time: n.log.time(index), Membership: n.membershipAt(index)}
 }
 
-// Covered returns the highest index at which a snapshot may be made durable now. Drain may already have returned later
-// entries in Output.Commit, while some records that Drain returned with or before those entries are not durable yet. If
-// a snapshot of those entries became durable before the records, a power loss could leave the snapshot on disk together
-// with an older term. The member would then accept a deposed leader, whose entries contradict the snapshot.
+// Covered returns the highest index at which a snapshot may be made durable now. An entry can appear in Output.Commit
+// before the caller has finished writing the records from that Drain and from earlier ones. A snapshot that includes
+// the entry must wait for those records. Otherwise a power loss could leave the snapshot on disk with an outdated term,
+// and the member would then accept a deposed leader whose entries contradict the snapshot.
 func (n *Node) Covered() Index { return n.disk.covered }
 
 // Latest returns the latest snapshot: either a snapshot that the caller reported with Snapshotted, which is durable, or

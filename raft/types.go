@@ -94,13 +94,13 @@ type Record struct {
 	Vote     ID
 	// Snapshot, when not nil, was received from another member. It replaces the whole log, and Entries follow it.
 	Snapshot *Snapshot
-	// Entries must be written at their indexes, after removing all entries from Entries[0].Index on from the log on
-	// disk. If Entries is empty, nothing is truncated.
+	// Entries must be written at their indexes. Before writing them, truncate the log on disk: remove every entry whose
+	// index is Entries[0].Index or higher. If Entries is empty, truncate nothing.
 	Entries []Entry
-	// Lease is an upper bound for the length of the leases that this member has promised (Lease.Length), or zero if no
-	// promise needs to be recorded. After a restart the member waits at least that long before it helps to elect
-	// another leader, unless the leader reports that it relies on no lease. The value only increases, and the caller
-	// must pass it back as Stored.Lease.
+	// Lease is an upper bound for how long this member has promised not to elect another leader (Lease.Length), or zero
+	// if no promise needs to be recorded. After a restart the member waits at least that long before it helps to elect
+	// another leader, unless the leader reports that it relies on no such promise. The value only increases, and the
+	// caller must pass it back as Stored.Lease.
 	Lease time.Duration
 	// RolledBack says that the member was started from an old copy of its disk, and has not yet repaired its log. The
 	// caller must pass the value back as Stored.RolledBack.
