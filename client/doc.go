@@ -45,7 +45,7 @@
 //
 // [Client.Revoke] and the option [AtMost] take a lock from its holder. The lock's context is then canceled with a
 // *[RevokedError], but the holder's session stays open. The servers do not grant the lock to the next waiter until the
-// holder unlocks it, or until the last lease that they promised the holder for this lock has expired. [Client.Watch]
+// holder unlocks it, or until the lease that the holder had at the time of the revocation has expired. [Client.Watch]
 // reports changes of locks as events, and [Client.History] lists the most recent grants of one lock.
 //
 // # Waiting, and giving up
@@ -58,10 +58,9 @@
 // still running in the background.
 //
 // If the ctx of a Lock call has a deadline, the client asks the servers to remove the request from the queue a few
-// round trips before that deadline (wait_limit.go). The reason is that when a lock has more callers than it can serve,
-// the first waiter is always close to its deadline. If waiters stayed in the queue until their deadlines, most grants
-// would go to callers that give up before the grant reaches them. If the deadline also applies to the work that follows
-// the wait, use the option [MaxWait] to end the wait earlier, so that time is left for the work.
+// round trips before that deadline (wait_limit.go). Otherwise, if a lock has more callers than it can serve, most
+// grants would go to callers that give up before the grant reaches them. If the deadline also applies to the work that
+// follows the wait, use the option [MaxWait] to end the wait earlier, so that time is left for the work.
 //
 // Like a sync.Mutex, a Mutex is not reentrant. With an exclusive lock, goroutines exclude each other whether they share
 // one Mutex or use different ones with the same name.
@@ -123,9 +122,8 @@
 //
 // # What is left out
 //
-// While one Lock call of a session is waiting, the session can ask for further locks only until it has made 512
-// requests, counted from that call, because the servers store only a limited number of answers for each session. It can
-// still release locks after that. If you need more requests, use a second session, or use [Client.Locks], which opens a
-// second session automatically. The client has no service discovery, and does not let the caller choose which server
-// answers queries.
+// The servers store only a limited number of answers for each session. So if a session has made 512 requests since the
+// start of a Lock call that is still waiting, the session can't ask for more locks. It can still release locks. If you
+// need more requests, use a second session, or use [Client.Locks], which opens a second session automatically. The
+// client has no service discovery, and does not let the caller choose which server answers queries.
 package client

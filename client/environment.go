@@ -15,16 +15,16 @@ import (
 )
 
 // FromEnvironment is like New, but finds the cluster in the same way as the lockd command. The variable LOCKD_CONFIG is
-// the path of a client's lockd.yaml, as written by lockd setup or lockd access add. FromEnvironment does not read that
-// YAML file, but the file lockd.json in the same directory. LOCKD_ENDPOINTS, LOCKD_TLS, LOCKD_TLS_CA, LOCKD_TLS_CERT,
+// the path of a client's lockd.yaml, as written by lockd setup or lockd access add. FromEnvironment reads the file
+// lockd.json in the same directory instead of that YAML file. LOCKD_ENDPOINTS, LOCKD_TLS, LOCKD_TLS_CA, LOCKD_TLS_CERT,
 // LOCKD_TLS_KEY and LOCKD_CREDENTIAL_FILE each override one setting of lockd.json, and the options passed to
 // FromEnvironment override both the file and the variables. The option WithTLS replaces all TLS settings. An empty
 // variable counts as unset.
 //
-// If no variable names a cluster, the client connects to the local cluster that the command lockd dev runs. But if no
-// gRPC endpoint is configured although LOCKD_CONFIG or LOCKD_URLS (the addresses for HTTP clients) is set,
-// FromEnvironment returns an error instead. Either variable shows that you mean another cluster, and a lock from the
-// local cluster would not exclude that cluster's clients.
+// If no variable names a cluster, the client connects to the local cluster that the command lockd dev runs. If
+// LOCKD_CONFIG or LOCKD_URLS (the addresses for HTTP clients) is set but no gRPC endpoint is configured,
+// FromEnvironment returns an error. It does not fall back to the local cluster, because a lock taken there would not
+// exclude the clients of the cluster that you meant.
 func FromEnvironment(options ...Option) (*Client, error) {
 	found, err := readEnvironment()
 	if err != nil {

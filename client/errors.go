@@ -37,8 +37,8 @@ var (
 	ErrRevoked error = lossError("the lock was revoked")
 	// ErrLostAfterWork means that the work function of Do or TryDo returned nil, but the lock was no longer held by
 	// then. The work has been done and must not be retried. The error also matches the reason why the lock ended, which
-	// is usually ErrLost. If calls of Do are nested, test the error of each call separately. An outer work function
-	// that returns the inner call's ErrLostAfterWork counts as failed. The outer call's error therefore does not match
+	// is usually ErrLost. If calls of Do are nested, test the error of each call separately. If the outer work function
+	// returns the inner call's error, the outer work has failed, so the outer call's error does not match
 	// ErrLostAfterWork.
 	ErrLostAfterWork = errors.New("the work has succeeded, but its lock had ended")
 	// ErrDenied means that the servers' access rules do not allow the request: the client has presented no valid

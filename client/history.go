@@ -46,8 +46,8 @@ type PastGrant struct {
 }
 
 // History returns the most recent grants of the lock name. The servers have limited memory for histories, so older
-// grants may be missing. The result includes every grant that ended after its CompleteAfterRevision. If the servers are
-// too old, the error matches errors.ErrUnsupported.
+// grants may be missing. The field CompleteAfterRevision says from which point on the result is complete. If the
+// servers are too old, the error matches errors.ErrUnsupported.
 func (c *Client) History(ctx context.Context, name string) (History, error) {
 	const operation = "history"
 	answer, err := c.askNewer(ctx, operation, name, &lockdv1.HistoryRequest{Name: name})

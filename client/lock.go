@@ -90,8 +90,8 @@ func (l *Lock) unlocked() bool { return l.done.Load() == nil }
 // LockAgain reacquires the lock if it was lost, and returns the new grant. The new grant replaces l, so unlock only the
 // new one. LockAgain waits for the lock as Locks.Lock does. If the lock was acquired with AtLeast, LockAgain also waits
 // until the minimum hold time of the lost grant is over. While LockAgain waits, the caller still counts as a holder
-// within this process (see Locks), so no other goroutine can start to work in its place. If the old grant was revoked,
-// LockAgain does not release it, so that grant keeps the lock (or its seat) taken until its lease has expired. With a
+// within this process (see Locks), so no other goroutine can start to work in its place. LockAgain does not release an
+// old grant that was revoked. The lock (or the seat) then stays taken until the lease of that grant has expired. With a
 // semaphore, the new grant may have a different seat.
 //
 // If LockAgain fails, the caller must still unlock l. If l is still held, LockAgain returns l. If l was already

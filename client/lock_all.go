@@ -57,8 +57,8 @@ func (l *Locks) TryDoAll(ctx context.Context, names []string, work func(context.
 // After the last lock is granted, LockAll asks the servers to confirm that it still holds the earlier locks. LockAll
 // fails if the confirmation takes longer than the limit of WithServerTimeout.
 //
-// AtLeast and AtMost are not allowed for a set. The first lock's minimum or maximum hold time would start to run while
-// the caller still waits for the other locks and can't begin its work.
+// AtLeast and AtMost are not allowed, because the first lock's hold time would start while the caller still waits for
+// the other locks.
 func (l *Locks) LockAll(ctx context.Context, names []string, options ...MutexOption) (*LockSet, error) {
 	return l.lockAll(ctx, names, lockfsm.Forever, options)
 }

@@ -98,8 +98,8 @@ func (l *Locks) TryDo(ctx context.Context, name string, work func(context.Contex
 // WithServerTimeout. So if no server is reachable, Lock fails within that timeout plus the TTL. It returns the same
 // errors as NewSession and Mutex.Lock.
 //
-// Lock fails immediately if ctx is derived from the context of a lock with the same name that this client has not
-// unlocked yet. An example is a call inside the work function of Do. Such a caller could end up waiting for itself.
+// Suppose that this client has acquired the lock name and has not unlocked it yet. If ctx is derived from that lock's
+// context, as in the work function of Do, Lock fails immediately, because the caller could end up waiting for itself.
 // This rule also applies to semaphores and shared locks: with such a ctx, a holder can't get a second seat or a second
 // shared grant, and can't upgrade a shared lock to an exclusive one.
 //

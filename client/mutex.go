@@ -149,10 +149,9 @@ func (m *Mutex) outcome(operation string, event session.Event) error {
 // continues in the background.
 //
 // The other possible errors are ErrNotHeld if the lock was not held, ErrLost if it was already lost, ErrClosed if
-// closing the session released it, and a *RefusedError if another client released it by its token. In one rare case,
-// Unlock may not report a release by another client. Two conditions must both be met for that. The session has made
-// more than a thousand requests since the start of a Lock call that is still waiting, and the client has to retry the
-// unlock request.
+// closing the session released it, and a *RefusedError if another client released it by its token. Unlock may miss such
+// a release in one rare case: the client has to retry the unlock request, and the session has made more than a thousand
+// requests since the start of a Lock call that is still waiting.
 //
 // If the lock was revoked, the error matches ErrRevoked. Unlock then lets the servers grant the lock to the next waiter
 // without waiting for the lease to expire.
@@ -207,8 +206,8 @@ func (m *Mutex) Seat() int {
 	return 0
 }
 
-// Place returns the queue number (the place) of the request that was granted most recently. This number is the position
-// of the request in the servers' log. It returns zero before the first grant and after Unlock. Requests for one lock
+// Place returns the queue number (the place) of this Mutex's most recently granted request. This number is the position
+// of the request in the servers' log. Place returns zero before the first grant and after Unlock. Requests for one lock
 // are granted in the order of their places. The holders of a shared lock all have the same token, so the place is what
 // identifies each of them.
 func (m *Mutex) Place() uint64 {

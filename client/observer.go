@@ -27,9 +27,9 @@ type Observation struct {
 	Duration time.Duration // how long the wait or the hold lasted; a hold ends when Unlock is called
 }
 
-// WithObserver makes the client call observe at two points: when the call that asks for the lock returns, and when the
-// lock is unlocked. If a lock is never unlocked, as with Grab, observe is called only for the wait. The ctx passed to
-// observe carries the same values as the context with which the caller asked for the lock, but it is never canceled.
+// WithObserver makes the client call observe when a call that asks for a lock returns, and again when that lock is
+// unlocked. If a lock is never unlocked, as with Grab, observe is called only for the wait. The ctx passed to observe
+// carries the same values as the context with which the caller asked for the lock, but it is never canceled.
 //
 // observe runs in the caller's goroutine, so it must be safe for concurrent use. A slow observe delays that caller, but
 // the client keeps renewing the caller's lock in the meantime. If observe panics, the client logs the panic, and the

@@ -100,11 +100,10 @@ func WithLogger(logger *slog.Logger) Option {
 const defaultServerTimeout = 10 * time.Second
 
 // WithServerTimeout limits how long NewSession, Locks.TryDo and Locks.TryLock wait for servers that are unreachable or
-// have no leader. Do and Lock can't distinguish an outage from a long queue until their session is lost, which takes up
-// to one TTL. So during an outage, Do and Lock fail after at most limit plus one TTL. The option does not limit the
-// wait for another holder. By default, NewSession waits until its context is done, and the other calls use a limit of
-// ten seconds. The limit also applies to the last step of DoAll and LockAll, in which the servers confirm that all
-// locks of the set are still held.
+// have no leader. Locks.Do and Locks.Lock notice such an outage only when their session is lost, so they fail after at
+// most one TTL plus limit. The limit also applies to the last step of DoAll and LockAll, in which the servers confirm
+// that all locks are still held. It does not apply to the wait for a lock that another client holds. By default,
+// NewSession waits until its context is done, and the other calls use a limit of ten seconds.
 func WithServerTimeout(limit time.Duration) Option {
 	return func(s *settings) { s.timeout = limit }
 }

@@ -89,10 +89,10 @@ func (c *Client) Init(ctx context.Context, above uint64) (last uint64, err error
 	return uint64(answer.Last), err
 }
 
-// DisableRules ends the cluster's requirement that every member has access rules. Once a cluster has enforced access
-// rules, a member that is started without rules refuses clients until DisableRules is called. The call succeeds only if
-// the leader's rules are in report-only mode, in which violations are reported but not refused. The rules must also
-// give the caller the right to manage the cluster: this right is checked even in report-only mode.
+// DisableRules lets members serve clients without access rules again. Once a cluster has enforced access rules, a
+// member that is started without rules refuses clients until DisableRules is called. The call succeeds only if the
+// leader's rules are in report-only mode, in which violations are reported but not refused. The rules must also give
+// the caller the right to manage the cluster: this right is checked even in report-only mode.
 func (c *Client) DisableRules(ctx context.Context) error {
 	_, err := c.ask(ctx, "disable access rules", "", &lockdv1.DisableRulesRequest{})
 	return c.explainUnsupported(ctx, err, "the call", lockfsm.AccessVersion)

@@ -62,14 +62,14 @@ type Revoked struct {
 // until the holder has unlocked it, or until the holder's current lease has expired. The holder learns of the
 // revocation at its next renewal. Revoke returns without waiting for the holder.
 //
-// Revoke affects one grant and never a later one, however often the request is retried. To see what a revocation would
+// Revoke affects only one grant: a retry of the request never revokes a later holder. To see what a revocation would
 // do, call Client.Holder first: the field AlsoLost of the result says how many other locks the holder may lose. Then
 // pass the holder's Token in options, so that Revoke affects only the grant that you looked at. If the lock has several
 // holders and options selects none of them, the error is a *RefusedError. To revoke all holders, use RevokeAll.
 //
-// If options.Token is zero and the lock is free, the error matches ErrNotHeld. Until all members of the cluster support
-// revocations, the error matches errors.ErrUnsupported and names the members that are too old or have not been heard
-// from.
+// If options.Token is zero and the lock is free, the error matches ErrNotHeld. All members of the cluster must support
+// revocations. Otherwise the error matches errors.ErrUnsupported and names the members that are too old or have not
+// been heard from.
 func (c *Client) Revoke(ctx context.Context, name string, options RevokeOptions) (Revoked, error) {
 	if err := options.refuse(name); err != nil {
 		return Revoked{}, err

@@ -15,7 +15,7 @@ import (
 // State is the state of a session.
 type State = session.State
 
-// The states of a session that was opened.
+// The states of a session, as reported by Session.State.
 const (
 	StateHeld     = session.Safe     // the session's locks are held
 	StateJeopardy = session.Jeopardy // the session's locks are held, but a renewal is overdue
@@ -213,11 +213,11 @@ func (s *Session) reason() error {
 }
 
 // Close closes the session, and the servers grant its locks to the next waiters. It returns when the servers have
-// confirmed this or the lease has expired. If ctx is done before that, Close still waits until one second has passed
-// since the start of the call, and then returns and continues in the background. It is safe to call Close again. It
-// returns ErrLost if the session was already lost, ErrDenied if the servers deny the request, and the context's error
-// if it stops waiting for the answer. Close also lets the servers grant the session's revoked locks to the next
-// waiters, so stop all work before you call it.
+// confirmed this or the lease has expired. If ctx is done before that, Close waits until one second after the start of
+// the call, and then leaves the request to finish in the background. It is safe to call Close again. Close returns
+// ErrLost if the session was already lost, ErrDenied if the servers deny the request, and the context's error if it
+// stops waiting for the answer. Close also lets the servers grant the session's revoked locks to the next waiters, so
+// stop all work before you call it.
 func (s *Session) Close(ctx context.Context) error {
 	grace := time.NewTimer(answerGrace)
 	defer grace.Stop()

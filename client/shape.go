@@ -13,8 +13,8 @@ import (
 // holder's token, and then reject the lower tokens of all other holders.
 //
 // Callers may pass different values of n. A caller gets a seat only if the number of holders is less than its own n,
-// and also less than the n of every current holder. A request for the same name as an exclusive or a shared lock waits
-// until all seats are free. Later requests, including those for a seat, wait behind that request.
+// and also less than the n of every current holder. If a caller asks for the same name without the option Seats, it
+// waits until all seats are free. Later callers wait behind it, even if they ask for a seat.
 //
 // All members of the cluster must support this option. Otherwise the error matches errors.ErrUnsupported and names the
 // members that are too old or have not been heard from.

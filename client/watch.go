@@ -35,9 +35,9 @@ func WatchFrom(cursor string) WatchOption { return func(w *watch) { w.cursor = c
 // watch. No EventProgress arrives in the meantime. Events may be late, so never conclude from them that you hold a
 // lock.
 //
-// If the sequence yields an error, the sequence ends there. The error matches the context's error, ErrClosed,
-// ErrDenied, or errors.ErrUnsupported if the servers are too old. For an invalid prefix or cursor, the error is a
-// *RefusedError. Each range loop over the sequence starts a separate watch.
+// If the sequence yields an error, the sequence ends there. The error matches the context's error, ErrClosed or
+// ErrDenied. If the servers are too old, it matches errors.ErrUnsupported. For an invalid prefix or cursor, the error
+// is a *RefusedError. Each range loop over the sequence starts a separate watch.
 func (c *Client) Watch(ctx context.Context, prefix string, options ...WatchOption) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		w := &watch{call: unaryCall{client: c, operation: "watch", subject: prefix}, yield: yield}
