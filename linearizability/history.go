@@ -4,9 +4,9 @@ import "time"
 
 // History holds the calls that the clients of a lock service made, and the answers that they received.
 type History struct {
-	// Drift and Slack say how far the service's clocks may run ahead of true time. Drift is the maximum rate error in
-	// parts per million, and Slack is the maximum sum of all forward jumps. A fast clock makes sessions expire early,
-	// so the checker accepts an early expiry as long as Drift and Slack can account for it.
+	// Drift and Slack say how far the service's clocks may run ahead of the history's timestamps. Drift is the maximum
+	// rate error in parts per million, and Slack is the maximum sum of all forward jumps. A fast clock makes sessions
+	// expire early, so the checker accepts an early expiry as long as Drift and Slack can account for it.
 	Drift int64
 	Slack time.Duration
 	// Operations may be in any order.
@@ -40,7 +40,7 @@ type TokenScope uint8
 const (
 	GlobalTokens TokenScope = iota // tokens increase across all locks
 	LockTokens                     // tokens increase only within each lock
-	NoTokens                       // Token and Current are 0; a Release or Check refers to its caller's last Acquire
+	NoTokens                       // no tokens (all are 0); a Release or Check refers to its client's last Acquire
 )
 
 // Operation is a call by a client and its answer. If the comment on a field lists kinds of operation, the field is used
@@ -83,8 +83,8 @@ type Operation struct {
 	// history are numbered from 1, in the order in which they happened. No two events share a number. Return is Never
 	// if no answer came.
 	Call, Return uint64
-	// Called and Returned are the times of the call and of the answer, in true time. They are used to compute the
-	// earliest time at which a session may expire or a minimum time may end, and to order the events of merged files.
+	// Called and Returned are the timestamps of the call and of the answer. They are used to compute the earliest time
+	// at which a session may expire or a minimum time may end, and to order the events when Load merges files.
 	Called, Returned time.Duration
 
 	source *source // nil: no file's lines are known

@@ -9,10 +9,10 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Porcupine checks each lock of a history separately, and uses only the backtracking search, without Sweep. The budget
-// is the number of model steps for all locks together. If the budget runs out, the result is Undecided. That happens
-// after the same number of steps on every machine. The search skips locks that exceed MaxSearchPoints or
-// MaxSearchOverlaps, and Verdict.Skipped is the number of those locks.
+// Porcupine checks that each lock's history is linearizable, by a backtracking search for a valid order of its events.
+// It does not run Sweep. budget is the maximum number of search steps for all locks together. If the budget runs out,
+// the result is Undecided. That happens after the same number of steps on every machine. The search skips locks that
+// exceed MaxSearchPoints or MaxSearchOverlaps, and Verdict.Skipped is the number of those locks.
 func Porcupine(h *History, budget int) Verdict {
 	return judgeViews(h, func(h *History) Verdict { return searchLocks(h, budget) })
 }

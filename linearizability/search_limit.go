@@ -2,17 +2,15 @@ package linearizability
 
 import "slices"
 
-// Porcupine's search skips a lock that exceeds one of these limits, because the search might not finish in any useful
-// time. The package documentation explains what a point is.
+// The function Porcupine, and the same search in Judge, skip a lock whose history exceeds one of these limits, because
+// the search might take too long.
 const (
-	// MaxSearchPoints is the largest number of points of one lock that porcupine searches. Porcupine stores one bit for
-	// each point at every step, which amounts to a few megabytes at this limit. An operation has at most two points.
+	// MaxSearchPoints limits the length of a lock's history, counted in points. A point is a grant, the end of a grant,
+	// or an observation of the lock's state. An operation has at most two points.
 	MaxSearchPoints = 4000
-	// MaxSearchOverlaps is the largest number of pairs of points with overlapping intervals that a lock may have and
-	// still be searched. At every step, the search tries all points whose intervals include the current moment. So if
-	// the search never backtracks, it needs about as many tries as there are pairs. The more points overlap, the more
-	// often it backtracks. A lock that a dozen clients use for a minute has a few thousand pairs. A lock with a
-	// thousand waiting clients has hundreds of thousands.
+	// MaxSearchOverlaps limits the concurrency in a lock's history. It counts the pairs of events (grants, ends of
+	// grants and observations of the lock) that may have happened in either order. A lock that a dozen clients use for
+	// a minute has a few thousand such pairs. A lock with a thousand waiting clients has hundreds of thousands.
 	MaxSearchOverlaps = 50_000
 )
 

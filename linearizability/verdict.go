@@ -18,10 +18,10 @@ func (r Result) String() string { return [...]string{"unknown", "pass", "fail"}[
 type Verdict struct {
 	Result    Result
 	Violation *Violation // nil unless Result is Fail
-	Steps     int        // number of model steps that porcupine's search has used from its budget
+	Steps     int        // number of search steps used, out of the budget passed to Judge or Porcupine
 	Keys      int        // number of locks
-	// Skipped is the number of locks that only the sweep has checked, because they exceed MaxSearchPoints or
-	// MaxSearchOverlaps.
+	// Skipped is the number of locks whose histories were too large for Porcupine's search (see MaxSearchPoints and
+	// MaxSearchOverlaps). Judge still checks these locks with Sweep.
 	Skipped int
 	// Open is set if Result is Undecided because the history lacks information, and describes what is missing.
 	// OpenGrants is the number of grants that could not be checked for that reason.
@@ -43,17 +43,17 @@ type Oracle string
 
 // The oracles.
 const (
-	Linearizability Oracle = "linearizability" // porcupine finds no order of a lock's history
-	TokenSweep      Oracle = "token-sweep"     // the sweep finds no order of a lock's history
+	Linearizability Oracle = "linearizability" // Porcupine found that a lock's history is not linearizable
+	TokenSweep      Oracle = "token-sweep"     // Sweep found that a lock's history is not linearizable
 	TokenOrder      Oracle = "token-order"     // a token was granted twice or after a higher one, or two locks share it
 	FencedResource  Oracle = "fenced-resource" // a resource accepted a stale write or lost an update
-	JudgesDisagree  Oracle = "judges-disagree" // porcupine and the sweep disagree, so one of them is wrong
+	JudgesDisagree  Oracle = "judges-disagree" // the checkers Porcupine and Sweep disagree, so one of them is wrong
 )
 
-// Judge checks a whole history. Three checks cover every lock, however long its history is: Sweep, the order of tokens
-// across locks, and the rules for resources. In addition, porcupine searches each lock that does not exceed
-// MaxSearchPoints or MaxSearchOverlaps, and must reach the same result as Sweep. budget is the maximum number of model
-// steps that porcupine may take for all locks together.
+// Judge checks a whole history. For every lock, however long its history is, Judge runs Sweep, compares the tokens with
+// those of other locks, and checks the reads and writes of the lock's resource. It also runs Porcupine's search on each
+// lock that does not exceed MaxSearchPoints or MaxSearchOverlaps, and fails the history if the search and Sweep
+// disagree. budget is the maximum number of search steps for all locks together.
 func Judge(h *History, budget int) Verdict {
 	return judgeViews(h, func(h *History) Verdict { return judgeAll(h, budget) })
 }

@@ -21,7 +21,7 @@ const (
 //
 // Visualize writes nothing and returns false if every lock's history is linearizable, even if the history fails another
 // check, such as the token order across locks. It also returns false if showing the contradiction would take more than
-// 600 points. Semaphores (locks with seats) are not drawn.
+// 600 events (grants, ends of grants and observations of the lock). Semaphores are not drawn.
 func Visualize(h *History, page io.Writer) (written bool, err error) {
 	matched, _ := matchGrants(h)
 	view := matched.widened().withTokens()

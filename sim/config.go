@@ -17,10 +17,10 @@ type Config struct {
 	Profile  string        // one of Profiles
 	Members  int           // servers, from 1 to 9
 	Clients  int           // from 1 to 1000
-	Duration time.Duration // how long faults are injected; then a majority heals, and must make progress
+	Duration time.Duration // how long faults are injected; then they end for a majority, which must serve the clients
 
-	// Judge, when not empty, selects one of Judges, and turns off the others. Use it to see which bugs that oracle
-	// finds without their help. Checks that are not in Judges, such as Assertion and Liveness, may still fail the run.
+	// Judge, when not empty, turns off all checks in Judges except the one that it names. Use it to see which bugs that
+	// check finds alone. Checks that are not in Judges, such as Assertion and Liveness, may still fail the run.
 	Judge Oracle
 
 	// Schedule, when not nil, lists the faults to inject, and the run has no other faults. Everything else is still
@@ -30,14 +30,14 @@ type Config struct {
 	History  bool // record the clients' calls in Report.History
 	// Until, when not zero, ends the run after that many events and fills in Report.State.
 	Until uint64
-	// Tell, when not nil, receives the trace of the run, a sentence at a time, each with its true time.
+	// Tell, when not nil, receives the trace of the run, a sentence at a time, each with its simulated time.
 	Tell func(at time.Duration, sentence string)
 	// Trace, when not nil, makes the run record its events, and decides which of them Tell receives. It is meant for
 	// the chaos command: its type is in an internal package, which other modules can't import.
 	Trace *trace.Options
-	// Cancel, when not nil, is called before each event, with the event's true time. If it returns true, the run ends
-	// with the verdict Unknown, and Report.Oracle is Cancelled. If History is set, the history so far is checked before
-	// the run ends.
+	// Cancel, when not nil, is called before each event, with the event's simulated time. If it returns true, the run
+	// ends with the verdict Unknown, and Report.Oracle is Cancelled. If History is set, the history so far is checked
+	// before the run ends.
 	Cancel func(at time.Duration) bool
 
 	withoutProduction bool // the run comes before one whose schedule lacks Production
@@ -70,7 +70,7 @@ type Verdict uint8
 const (
 	Pass    Verdict = iota + 1
 	Unsafe          // a safety check failed
-	Stuck           // the healed cluster made no progress
+	Stuck           // the cluster made no progress after the faults had ended for a majority
 	Vacuous         // too few locks were granted, or most disks were destroyed and no server noticed any damage
 	Unknown         // an oracle used up its budget of search steps, or the run was cancelled
 	Broken          // the simulator itself failed
@@ -89,7 +89,7 @@ type Report struct {
 
 	Hash       uint64 // a hash of all events, in order
 	Events     uint64
-	Operations uint64        // how many calls of clients the history has
+	Operations uint64        // the number of client calls in the run's history
 	Grants     uint64        // grants that the clients learned of
 	Releases   uint64        // locks released
 	Contended  uint64        // grants of locks that several clients compete for

@@ -17,18 +17,19 @@ const (
 	Loyalty   Oracle = "loyalty" // leader stickiness: a member that hears from a leader grants no pre-vote
 	// Stability checks that a healthy leader stays the leader, unless it hands over to a member that performs better.
 	Stability Oracle = "stable-leader"
-	// Removal checks that if a member is told that it was removed as of some entry, the membership at that entry really
-	// does not include it.
+	// Removal checks that a member is told "you were removed as of log entry N" only if the cluster's membership at
+	// entry N does not include that member.
 	Removal Oracle = "removal"
 	// Admission checks that members with empty disks bootstrap exactly one cluster, and only when they are told to.
-	// Later, a member with an empty disk may only replace a member whose disk is lost, and only one at a time.
+	// After the bootstrap, a member with an empty disk may only replace a member whose disk is lost, one at a time.
 	Admission Oracle = "admission"
 	// Leasing checks leader leases: a member that has promised to elect no other leader keeps that promise, and no
 	// member is elected while another leader still has a lease.
 	Leasing    Oracle = "lease-safety"
 	Durability Oracle = "durability" // what was reported durable is there after a restart
 	Recovery   Oracle = "recovery"   // after any crash a member can read its own disk
-	// Scrubbing checks that a scrub finds each corrupted file that it reads, and that the file is replaced.
+	// Scrubbing checks that a scrub (a member's scan of its own disk) finds each corrupted file that it reads, and that
+	// the file is replaced.
 	Scrubbing   Oracle = "scrub"
 	Assertion   Oracle = "assertion"        // the invariants that the product itself asserts hold
 	Tokens      Oracle = "token-order"      // tokens rise over all grants, in the log and as clients see them
@@ -36,13 +37,13 @@ const (
 	FirstCome   Oracle = "first-come"       // the waiter that has waited longest is served first
 	DeadSession Oracle = "dead-session"     // nothing is granted to a session that has ended
 	// ExactlyOnce checks that every command, including a repeated one, has the same effect and the same answer as in
-	// the reference model.
+	// the simulator's reference implementation of the locks.
 	ExactlyOnce Oracle = "exactly-once"
-	// EarlyExpiry checks that no session expires before its TTL has passed in true time, with a tolerance for the
-	// allowed clock drift.
-	EarlyExpiry Oracle = "early-expiry"
-	// MinimumTime checks that no lock is freed or passed on before its minimum time has passed in true time, with a
+	// EarlyExpiry checks that no session expires before its TTL has passed on the simulation's exact clock, with a
 	// tolerance for the allowed clock drift.
+	EarlyExpiry Oracle = "early-expiry"
+	// MinimumTime checks that no lock is freed or passed on before its minimum time has passed on the simulation's
+	// exact clock, with a tolerance for the allowed clock drift.
 	MinimumTime Oracle = "minimum-time"
 	// Revocation checks that a revoked lock passes on only when its holder no longer believes that it holds the lock,
 	// and that no maximum time ends early.
@@ -51,22 +52,22 @@ const (
 	// the right to do so.
 	Ownership    Oracle = "ownership"
 	HolderLimit  Oracle = "holder-limit"  // a lock never has more holders than any holder's request allows
-	Seating      Oracle = "seat"          // each holder of a semaphore has its own permit (seat), within its limit
+	Seating      Oracle = "seat"          // a semaphore's holders have distinct permits, from 1 to each one's limit
 	ReaderWriter Oracle = "reader-writer" // a lock never has shared and non-shared holders at the same time
-	Overtaking   Oracle = "overtaking"    // no request is granted while an earlier one waits, whatever their shapes are
-	// Starvation checks that no request is left waiting while its lock has room for it, or for long after the faults
-	// have ended.
+	Overtaking   Oracle = "overtaking"    // in any lock mode, no request is granted while an earlier one waits
+	// Starvation checks that no request is left waiting while its lock has room for it, and that no request is still
+	// waiting long after the faults have ended.
 	Starvation Oracle = "starvation"
 	WholeSet   Oracle = "whole-set" // a client is told that it holds a set only if it holds each of its locks
-	// Watching checks that a watcher gets the events of the log in order, with none missing or repeated, and that these
-	// events reproduce the state.
+	// Watching checks that a client that watches locks gets their events in log order, with none missing or repeated,
+	// and that replaying these events reproduces the state of the locks.
 	Watching Oracle = "watch"
 	// LockHistory checks that the history which a server reports for a lock matches the lock's latest grants in the
-	// log. The history must include every grant that ended after its horizon, the entry from which it claims to be
-	// complete.
+	// log. The server claims that the history is complete from some log entry on, so the history must include every
+	// grant that ended after that entry.
 	LockHistory Oracle = "lock-history"
-	// Bounded checks that no entry does more work than one step allows (see lockfsm.Settings), and that the state fits
-	// into the memory of every voter.
+	// Bounded checks that applying one log entry takes a limited amount of work (see Step in lockfsm.Settings), and
+	// that the state fits into the memory of every voter.
 	Bounded Oracle = "bounded"
 	Belief  Oracle = "belief" // no client believes that it holds a lock which the servers have taken from it
 	Reply   Oracle = "reply"  // every answer to a client matches the outcome of the committed entries
@@ -95,10 +96,9 @@ const (
 	Harness   Oracle = "harness"     // the simulator itself works
 )
 
-// Guarantees is a value for Config.Judge that selects all oracles except TimeBound, Reason, Status and Encoding. It
-// also turns off the extra tests of the log on spare disks (the audits and drills in sim/README.md). The omitted checks
-// detect most bugs first and end the run, so while they are on, a run does not show whether a bug would also break a
-// guarantee.
+// Guarantees is a value for Config.Judge that shows whether a bug breaks one of lockd's guarantees. It selects all
+// oracles except TimeBound, Reason, Status and Encoding, and turns off the extra tests of the log on spare disks (see
+// sim/README.md). With those stricter checks on, most bugs would end the run before they could break a guarantee.
 const Guarantees Oracle = "guarantees"
 
 // Judges are the oracles that Config.Judge may name.
