@@ -9,7 +9,7 @@ import (
 type QueueView struct {
 	Name    string
 	Waited  time.Duration // how long the first waiter has waited, which is the longest wait in the queue
-	Stalled time.Duration // the part of Waited that has passed since the lock's newest grant
+	Stalled time.Duration // the time since the lock's newest grant, but at most Waited
 }
 
 // Queues lists at most limit queues that have a waiter, in the byte order of their locks' names, starting with the

@@ -24,12 +24,12 @@ func (m *Machine) Bytes() int64 {
 		waiterBytes*int64(m.queue.len()) + requestBytes*int64(m.requests.len()) + noticeBytes*int64(m.notices.len())
 }
 
-// Growth returns by how much a command may raise Bytes. It returns zero for the commands that a server must accept even
-// when memory is short: renewals, retries of executed requests, releases and cancels.
+// Growth returns how many bytes a command may add to Machine.Bytes. It returns zero for the commands that a server must
+// accept even when memory is short: renewals, retries of executed requests, releases and cancels.
 //
-// There is one exception. If a session stores many answers, and sends a Release or Cancel that acknowledges none of
-// them and has nothing to release or cancel, Growth counts the answer that would be stored. Otherwise clients that send
-// such commands in a loop could exhaust the memory.
+// There is one exception. Suppose a session has many stored answers, and its client sends a Release or Cancel that
+// acknowledges none of them. If that command has nothing to release or cancel, Growth returns the size of the answers
+// that it would store. Otherwise a client could exhaust the memory by sending such commands in a loop.
 func (m *Machine) Growth(command Command) int64 {
 	command, by, _ := Unwrap(command)
 	switch c := command.(type) {

@@ -16,7 +16,7 @@ type Sequence uint64
 // Place is the ID of a waiter or a holder: the log index of its Acquire. A lock's queue is ordered by place.
 type Place uint64
 
-// Command is one of this package's command structs, such as Open or Acquire. It holds the struct itself, not a pointer.
+// Command is one of this package's command structs, such as Open or Acquire. Pass the struct by value.
 type Command interface{ isCommand() }
 
 // Open creates a session. If a live session was opened with the same nonce, Open returns that session, so an Open whose
@@ -32,15 +32,15 @@ type Renew struct {
 	Sessions []SessionID
 	// NextRevocation acknowledges revocations. It is empty, or has one element for each of Sessions. The element is one
 	// more than the Number of the last Revocation that the session's client has acted on. An element of zero means that
-	// the client does not understand revocations. The field needs RevocationVersion.
+	// the client does not understand revocations. The field needs cluster version 7.
 	NextRevocation []uint64
 }
 
 // Close ends a session. The session's locks go to the next waiters, and its own waiters leave their queues.
 type Close struct {
 	Session SessionID
-	// Forced means that the session is closed by an operator rather than by its client. The only effect is a different
-	// Cause in the events. Forced needs RevocationVersion.
+	// Forced means that the session is closed by an operator rather than by its client. The only effect is that the
+	// events report CauseForced instead of CauseClosed. Forced needs cluster version 7.
 	Forced bool
 }
 
@@ -60,8 +60,8 @@ type Expiry struct {
 type Request struct {
 	Session  SessionID
 	Sequence Sequence
-	// Acknowledged is the highest number up to which the client has received all answers. The machine deletes those
-	// answers.
+	// Acknowledged is the highest sequence number up to which the client has received all answers. The machine deletes
+	// those answers.
 	Acknowledged Sequence
 }
 
@@ -82,23 +82,22 @@ type Acquire struct {
 	// version 4 (see Version.Supports).
 	AtLeast time.Duration
 	// AtMost is the lock's maximum time: the grant is revoked when it has lasted for this duration. Zero means no
-	// maximum time. Any other value needs RevocationVersion.
+	// maximum time. Any other value needs cluster version 7.
 	AtMost time.Duration
 	// Shape is the lock mode, which says who may hold the lock at the same time. Any shape other than Exclusive needs
-	// ShapeVersion.
+	// cluster version 9.
 	Shape Shape
-	// Place is normally zero. The holder of a seat or of a shared lock can repeat its Acquire to ask whether it still
-	// holds its grant, and then sets Place to the place of that grant. This is necessary because the machine deletes
-	// the stored answer, with the place, when the client acknowledges it.
+	// Place is normally zero. A holder of a semaphore or a shared lock can repeat its Acquire to ask whether it still
+	// holds the lock. The holder then sets Place to the place of its grant, because the machine forgets which place
+	// belongs to a request once the client has acknowledged the answer.
 	Place Place
-	// WaitLimit sets a timeout for an Acquire whose Wait is Forever. It has the same effect as that duration in Wait,
-	// but is ignored when the machine compares a retry with the original request. So a retry may have a different limit
-	// or none, and the limit of the first execution applies. Zero means no limit. Any other value needs
-	// WaitLimitVersion.
+	// WaitLimit sets a timeout for an Acquire whose Wait is Forever. It works like a timeout in Wait, except that a
+	// retry may have a different WaitLimit or none. The limit of the first execution still applies to such a retry.
+	// Zero means no limit. Any other value needs cluster version 10.
 	WaitLimit time.Duration
-	// Client identifies the waiter's process, so that the waiter can be passed over while that process is away: see
-	// Presence. If Client is zero, the waiter is never passed over. Like WaitLimit, Client may differ in a retry. It
-	// needs PresenceVersion.
+	// Client identifies the waiter's process. If that process is marked as disconnected when the waiter's turn comes,
+	// the waiter is dropped from the queue: see Presence. If Client is zero, the waiter is never dropped in this way.
+	// Client may differ in a retry. A nonzero Client needs cluster version 11.
 	Client ClientID
 }
 
@@ -108,7 +107,7 @@ type Release struct {
 	Request
 	Name  string
 	Token Token
-	// Place identifies the grant. It is required for a shared lock, and may otherwise be zero. It needs ShapeVersion.
+	// Place identifies the grant. Only a shared lock requires it. A nonzero Place needs cluster version 9.
 	Place Place
 }
 
@@ -119,17 +118,17 @@ type Cancel struct {
 	Target Sequence
 }
 
-// Withdraw takes back the Acquire at Place. The server proposes a Withdraw when the caller of an Acquire without a
-// sequence number is gone. Such an Acquire can't be repeated, so nobody would ever learn its answer.
+// Withdraw undoes the Acquire at Place. The server proposes a Withdraw if an Acquire has no sequence number and its
+// caller is gone. Such an Acquire can't be repeated, so nobody would ever learn its answer.
 type Withdraw struct {
 	Name  string
 	Place Place
 }
 
-// Presence marks a client as away, or clears that mark. It affects the waiters whose Acquire has this Client and whose
-// session belongs to this Identity. If the turn of such a waiter comes while the client is marked as away, the waiter
-// leaves its queue with the status Canceled. The mark is cleared when the client has no waiters left. Presence needs
-// PresenceVersion.
+// Presence marks a client as away (disconnected), or clears that mark. It affects the waiters whose Acquire has this
+// Client and whose session belongs to this Identity. If the turn of such a waiter comes while the client is marked as
+// away, the waiter leaves its queue with the status Canceled. The mark is cleared when the client has no waiters left.
+// Presence needs cluster version 11.
 type Presence struct {
 	Identity string
 	Client   ClientID
@@ -137,7 +136,7 @@ type Presence struct {
 }
 
 // Revoke takes the grant that has this token from its holder. The lock stays unavailable until the holder releases it,
-// or until the lease that the holder had at the time of the Revoke runs out. Revoke needs RevocationVersion.
+// or until the lease that the holder had at the time of the Revoke runs out. Revoke needs cluster version 7.
 type Revoke struct {
 	Name   string
 	Token  Token
@@ -148,7 +147,7 @@ type Revoke struct {
 }
 
 // Stamp records the time of day at which its entry was proposed. The times of day in events and views are computed from
-// the last Stamp, and nothing else depends on it. Stamp needs RevocationVersion.
+// the last Stamp, and nothing else depends on it. Stamp needs cluster version 7.
 type Stamp struct {
 	At UnixTime
 }
@@ -157,20 +156,20 @@ type Stamp struct {
 // any work that earlier entries have left over: see "Work in steps" in the package's overview.
 type Clock struct{}
 
-// Upgrade raises the version in force to To. If the version is already that high, Upgrade does nothing. Later entries
+// Upgrade raises the cluster version to To. If the version is already that high, Upgrade does nothing. Later entries
 // may be written in version To.
 type Upgrade struct {
 	To Version
 }
 
 // Attributed is a client's command together with its caller: see "Identities" in the package's overview. Command is an
-// Open, Renew, Close, Acquire, Release, Cancel or Revoke. An Attributed needs AccessVersion.
+// Open, Renew, Close, Acquire, Release, Cancel or Revoke. An Attributed needs cluster version 8.
 type Attributed struct {
 	By      Caller
 	Command Command
 }
 
-// RequireRules records whether members need access rules to serve clients. It needs AccessVersion.
+// RequireRules records whether members need access rules to serve clients. It needs cluster version 8.
 type RequireRules struct {
 	Required bool
 }

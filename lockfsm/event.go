@@ -9,16 +9,16 @@ type Event struct {
 	Kind     EventKind
 	Cause    Cause  // set in EventLeft, EventRevoked, EventEnded and EventFreed; zero in other events
 	Kept     bool   // in EventEnded and EventPresent: the lock is kept for its minimum time; EventFreed follows
-	Index    uint32 // the event's position among those of its entry, from zero
-	Shape    Shape  // of the Acquire
+	Index    uint32 // the event's position among the events of the same log entry, from zero
+	Shape    Shape  // the lock mode that the Acquire asked for
 	Seat     Seat   // the grant's seat if the lock is a semaphore; otherwise zero
-	Revision uint64 // index of the entry
+	Revision uint64 // the log index of the entry that caused the event
 	At       UnixTime
 	Name     string
 	Place    Place     // of the Acquire that the event is about
 	Session  SessionID // of the waiter or the holder; zero if the lock was already kept before this event
-	Owner    string    // of that session; for a kept lock, of the last holder's session
-	Value    []byte    // of the Acquire
+	Owner    string    // the Open.Owner of Session; for a kept lock, of the last holder's session
+	Value    []byte    // the Value of the Acquire
 	Token    Token     // of the grant; zero for a waiter
 	// GrantedAt is the time of day of the grant; zero for a waiter.
 	GrantedAt UnixTime
@@ -28,8 +28,8 @@ type Event struct {
 	// Left is the longest time for which a kept or revoked lock will stay unavailable. It is zero for other locks.
 	Left time.Duration
 	// Revocation is set if the grant was revoked, both in the EventRevoked and in the EventEnded that follows. If a
-	// Revoke passes the lock on at once, the Revocation in the EventEnded or EventFreed describes that Revoke, even if
-	// the grant had already been revoked earlier.
+	// Revoke frees a kept lock, Revocation is set in the EventFreed. If a Revoke with Now ends a grant that was already
+	// revoked, the EventEnded has the By and Reason of this later Revoke.
 	Revocation *Revocation
 	// Identity is the identity that the grant belongs to, if any. It is empty for a waiter.
 	Identity string
@@ -68,7 +68,7 @@ const (
 	CauseRevoked     // a Revoke
 	CauseMaximumOver // the grant has lasted for its maximum time
 	CauseLeaseOver   // the lease that the holder had when its grant was revoked has run out
-	CausePassedOver  // the waiter's turn has come while its client was away
+	CausePassedOver  // the waiter's turn has come while its client was marked as disconnected
 )
 
 var (

@@ -36,7 +36,7 @@ func New() *Machine {
 // then not applying the log's entries in order.
 //
 // Apply returns an error if the command is damaged or of an unknown version or kind; the error then wraps a
-// *FormatError. Apply also returns an error if the command's version is later than the version in force; a correct
+// *FormatError. Apply also returns an error if the command's version is later than the cluster version; a correct
 // leader never proposes such a command. After any error the machine is unchanged, and the replica must stop: if it
 // skipped an entry that other replicas apply, its state would differ from theirs.
 func (m *Machine) Apply(index uint64, at time.Duration, command []byte, applied *Applied) error {
@@ -69,7 +69,7 @@ func (m *Machine) Apply(index uint64, at time.Duration, command []byte, applied 
 	return nil
 }
 
-// Advance applies an entry without a command: time passes, and bounded waits end.
+// Advance applies an entry without a command: cluster time moves to at, and waits past their deadline time out.
 func (m *Machine) Advance(index uint64, at time.Duration, applied *Applied) {
 	m.step = m.stepOf(nil)
 	m.begin(index, at, applied)

@@ -3,7 +3,7 @@ package lockfsm
 // MaxNotices is the maximum number of revocations in the answer to one renewal.
 const MaxNotices = 64
 
-// Notices are revocations that the client of a session has not acknowledged, in the order of their numbers.
+// Notices are the revocations of a session's locks that its client has not acknowledged, sorted by Revocation.Number.
 type Notices []Revocation
 
 // All returns the revocations, or nil if n is nil.

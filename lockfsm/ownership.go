@@ -7,10 +7,10 @@ const MaxIdentity = 512
 // at that time. The rules themselves are not in the log, and may differ between members.
 type Caller struct {
 	Identity string // empty if the caller has no identity; the sessions that it opens then belong to nobody
-	// OfSession means that the caller is the identity which the command's session belongs to. In a Renew, this applies
-	// to each session separately. Identity must then be empty, which keeps most entries short. A session's identity
-	// never changes, so a leader may set OfSession once it has applied the session's Open and knows that the session
-	// belongs to the caller.
+	// OfSession means that the caller has the same identity as the command's session. In a Renew, this applies to each
+	// session separately. Identity must then be empty, which keeps most entries short. A session's identity never
+	// changes, so a leader may set OfSession once it has applied the session's Open and knows that the session belongs
+	// to the caller.
 	OfSession bool
 	Quota     Quota
 	Waived    Objections // objections that are reported in Applied, but don't cause the command to be denied

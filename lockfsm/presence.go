@@ -23,7 +23,7 @@ func (k clientKey) compare(other clientKey) int {
 	return cmp.Or(cmp.Compare(k.id, other.id), strings.Compare(k.identity, other.identity))
 }
 
-// Away reports whether a client has waiters, and is marked as away.
+// Away reports whether a client has waiters and a Presence command has marked the client as disconnected.
 func (m *Machine) Away(identity string, id ClientID) bool {
 	_, away := m.away.get(clientKey{id, identity})
 	return away

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Unnumbered appends a Withdraw for each waiter whose Acquire had no sequence number, in the order of names and places.
-// It visits every waiter.
+// Unnumbered appends to dst a Withdraw command for each waiter whose Acquire had no sequence number. The commands are
+// sorted by lock name and then by place. Unnumbered scans all waiters.
 func (m *Machine) Unnumbered(dst []Withdraw) []Withdraw {
 	for at, w := range m.queue.all() {
 		if w.sequence == 0 {
@@ -235,7 +235,7 @@ func (m *Machine) sessionsOn(a *account, after SessionID, limit int) (views []Se
 	return views, false
 }
 
-// Counts returns the sizes and totals of the machine.
+// Counts returns the present numbers of sessions, locks, waiters and stored requests, and totals such as grants made.
 func (m *Machine) Counts() Counts {
 	return Counts{
 		Sessions: m.sessions.len(),

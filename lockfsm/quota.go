@@ -4,8 +4,8 @@ package lockfsm
 // limit.
 type Quota struct{ Sessions, Locks, Waiters int }
 
-// OverQuota returns the objection for the quota that command would exceed if it were applied now for the caller by. It
-// returns zero if no quota would be exceeded. A retry of an executed request never exceeds a quota. The leader calls
+// OverQuota reports which limit of by.Quota the command would exceed if it were applied now. It returns SessionQuota,
+// LockQuota, WaiterQuota, or zero for none. A retry of an executed request never exceeds a quota. The leader calls
 // OverQuota before it proposes a command, so that a client which is over its quota and retries in a loop adds no
 // entries to the log.
 func (m *Machine) OverQuota(command Command, by Caller) Objections {

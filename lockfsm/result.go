@@ -42,9 +42,9 @@ const (
 	// NotRenewed answers a renewal from a client that understands revocations, if the session has more unacknowledged
 	// revocations than fit into one answer. The client acts on the revocations in the answer, and renews again at once.
 	NotRenewed Status = 33
-	// Denied means that Applied.Objections contains an objection that Caller.Waived does not cover. The answer is not
-	// stored, and the request's sequence number can be used again. Servers never send this status to a client, because
-	// older clients would not recognize it.
+	// Denied means that the command has failed an access check (see Objections) that is not in Caller.Waived. The
+	// answer is not stored, and the request's sequence number can be used again. Servers never send this status to a
+	// client, because older clients would not recognize it.
 	Denied Status = 34
 	// SharedToken refuses a Release or a Revoke that has the token of a shared lock, but no place. As with Denied, the
 	// answer is not stored, and servers never send this status to a client. They refuse the call as invalid instead.
@@ -64,8 +64,8 @@ type Result struct {
 	// because that Acquire's grant is revoked or is kept for its minimum time. Last is the highest token ever granted.
 	//
 	// If the lock has several grants, Current is the token of this Acquire's grant for as long as that grant is held.
-	// Otherwise Current is the token of the oldest grant. But it is zero if the client could mistake that token for its
-	// own, as when the remaining holders of a shared lock still have the same token.
+	// Otherwise Current is the token of the oldest grant, or zero if the client could mistake that token for its own.
+	// For example, Current is zero if this Acquire's shared grant has ended while other holders still have its token.
 	Current  Token
 	Last     Token
 	Place    Place  // Acquire: its place in the log, if it was queued or granted; else zero
@@ -106,7 +106,7 @@ type Applied struct {
 	// after an acknowledgement or a session's end, and of the stored answers of ended sessions.
 	Work int
 
-	// Objections has the objections to the command, or to any session of a Renew. It includes the objections that
-	// Caller.Waived covers.
+	// Objections has the access checks that the command has failed, including the checks that Caller.Waived excuses.
+	// For a Renew, it combines the failed checks of all sessions.
 	Objections Objections
 }

@@ -4,12 +4,12 @@ import "time"
 
 // Revocation says that a grant was taken from its holder, by whom and why. It never changes.
 type Revocation struct {
-	// Number counts the revocations of the whole machine, from 1. It is zero in the event which reports that a Revoke
-	// has freed a kept lock.
+	// Number is the revocation's serial number, counted from 1 over all locks. If a Revoke frees a kept lock, Number is
+	// zero in the event that reports this.
 	Number uint64
 	Name   string
 	Token  Token
-	By     string // as in the Revoke
+	By     string // who revoked the grant: a copy of Revoke.By
 	Reason string
 	// AtMost is set to the grant's maximum time if the grant was revoked because that time was over. By and Reason are
 	// then empty.

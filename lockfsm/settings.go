@@ -3,14 +3,14 @@ package lockfsm
 import "time"
 
 // Settings are fixed when a cluster is created, and are part of its state. Settings other than the zero value need
-// SettingsVersion.
+// cluster version 6.
 type Settings struct {
 	// GrantsFrom is the cluster time before which leaders propose no Acquire. A recovered cluster uses it to wait until
 	// the leases of the lost cluster have run out.
 	GrantsFrom time.Duration
-	// Step is how many waits or grants a Close, an Expire or a Clock ends in one step. Other entries take smaller
-	// steps: see "Work in steps" in the package's overview. Zero means the default of 1,024. Simulations use smaller
-	// values.
+	// Step limits how many waits or grants one Close, Expire or Clock entry ends; later entries end the rest. Other
+	// kinds of entries do less work: see "Work in steps" in the package's overview. Zero means the default of 1,024.
+	// Simulations use smaller values.
 	Step int
 }
 

@@ -2,10 +2,10 @@ package lockfsm
 
 import "fmt"
 
-// Shape is the lock mode of an Acquire: Exclusive, Shared, or a result of Seats.
+// Shape is the lock mode of an Acquire: Exclusive, Shared, or Seats(n) for a semaphore with n permits.
 type Shape int16
 
-// The shapes that have no seats. The numbers are stored in logs and snapshots and never change.
+// The lock modes other than a semaphore. The numbers are stored in logs and snapshots and never change.
 const (
 	Exclusive Shape = 0  // the holder shares the lock with nobody
 	Shared    Shape = -1 // any number of shared holders hold the lock together, under one token

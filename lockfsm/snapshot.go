@@ -30,12 +30,11 @@ func (m *Machine) Snapshot() *Snapshot {
 // Revision is the index of the last entry that the snapshot includes.
 func (s *Snapshot) Revision() uint64 { return s.revision }
 
-// Encode returns all chunks as one slice. Equal states have equal bytes.
+// Encode returns the whole encoding (see Chunks) as one slice. Equal states have equal bytes.
 //
-// Encode encodes the snapshot twice: once to learn the size, and once into a slice of that size. The alternatives are
-// worse. Collecting the chunks and then joining them would take twice the memory. Growing a slice with append would
-// copy hundreds of megabytes at a time, and a stop-the-world pause of the garbage collector has to wait for such a copy
-// to finish. That pause can last longer than an election timeout.
+// Encode encodes the snapshot twice: once to learn the size, and once into a slice of that size. Joining collected
+// chunks instead would take twice the memory. Growing a slice with append would copy hundreds of megabytes at a time,
+// which can prolong a stop-the-world pause of the garbage collector beyond an election timeout.
 func (s *Snapshot) Encode() []byte {
 	size := 0
 	for chunk := range s.Chunks() {

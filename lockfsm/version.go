@@ -2,11 +2,10 @@ package lockfsm
 
 import "fmt"
 
-// Version is the version in which commands and snapshots are encoded; it also decides what they may contain. Every
-// command and every snapshot begins with its version, so it can be decoded without any other information. The state
-// contains the version in force (the cluster version), which is the highest version in which a command may be written.
-// The version in force starts at Oldest, and only an Upgrade in the log raises it. The leader proposes an Upgrade when
-// every member supports the new version.
+// Version is a version of the encoding of commands and snapshots. It also decides which features they may use. Every
+// command and every snapshot begins with its version. The cluster version is part of the state, and is the highest
+// version in which a command may be written. The cluster version starts at Oldest, and only an Upgrade in the log
+// raises it. The leader proposes an Upgrade when every member supports the new version.
 //
 // Versions are numbered without gaps. The numbers are stored in logs and snapshots and never change. Encode describes
 // how the versions differ.
@@ -19,10 +18,10 @@ const (
 	Newest = version11
 )
 
-// HoldVersion is the first version in which every member supports the Hold call of package server.
+// HoldVersion is the first cluster version in which every member supports tickets (the Hold call of package server).
 const HoldVersion = version5
 
-// RevocationVersion is the first version that has revocations, maximum times and times of day.
+// RevocationVersion is the first cluster version that has Revoke, Acquire.AtMost and times of day (see Stamp).
 const RevocationVersion = version7
 
 // AccessVersion is the first version in which sessions belong to identities, and access rules can be required.
@@ -34,7 +33,7 @@ const ShapeVersion = version9
 // WaitLimitVersion is the first version in which an Acquire can have a WaitLimit.
 const WaitLimitVersion = version10
 
-// PresenceVersion is the first version in which a waiter can be passed over while its client is away.
+// PresenceVersion is the first cluster version that can skip the waiters of a disconnected client: see Presence.
 const PresenceVersion = version11
 
 const (
@@ -110,8 +109,8 @@ func CommandNeeds(command []byte) Version {
 	return needs
 }
 
-// SnapshotNeeds is the version that a member must support to load the snapshot: the version that was in force when the
-// snapshot was taken. SnapshotNeeds reads only the first byte.
+// SnapshotNeeds returns the version that a member must support to load the snapshot. That is the cluster version at the
+// time when the snapshot was taken. SnapshotNeeds reads only the first byte.
 func SnapshotNeeds(snapshot []byte) Version {
 	if len(snapshot) == 0 {
 		return Oldest // a new cluster has no snapshot yet
@@ -119,7 +118,7 @@ func SnapshotNeeds(snapshot []byte) Version {
 	return Version(snapshot[0])
 }
 
-// Version returns the version in force, which the manual calls the cluster version.
+// Version returns the cluster version.
 func (m *Machine) Version() Version { return m.version }
 
 // upgrade raises the version in force. A leader that did not yet know of another leader's Upgrade may propose a lower
