@@ -42,7 +42,7 @@ func TestBuildsAreEqualOnlyIfTheirSourcesAreKnown(t *testing.T) {
 	exact, unknown := campaign.Build{Commit: "abc", GoVersion: "go1"}, campaign.Build{Commit: "unknown", GoVersion: "go1"}
 	require.Empty(t, compareBuilds(exact, exact))
 	require.Empty(t, compareBuilds(campaign.Build{}, exact))
-	require.Contains(t, compareBuilds(unknown, unknown), "not known")
+	require.Contains(t, compareBuilds(unknown, unknown), "if you have edited the code")
 	require.Contains(t, compareBuilds(campaign.Build{Commit: "abc", GoVersion: "go2"}, exact), "may differ")
 }
 
