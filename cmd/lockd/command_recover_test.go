@@ -197,6 +197,7 @@ func TestRecoveryPrintsWhatWillBeLost(t *testing.T) {
 	require.Contains(t, out.String(), "The new cluster is c2. Its tokens are above 9007199254740992. They begin at 9007199254740993.")
 	require.Contains(t, out.String(), "add --above with the highest token that you know of")
 	require.Contains(t, out.String(), "-exec mv -t /var/lib/lockd.old {} +' &&\n    scp -p /new/1/* root@HOST-1:/var/lib/lockd/ &&\n", "the files, because a mount point can't be replaced")
+	require.Contains(t, out.String(), "mkdir /var/lib/lockd.old && systemctl stop lockd", "a repeat must fail before it stops a member")
 	require.Contains(t, out.String(), "scp -p /new/2/* root@b:/var/lib/lockd/ &&\n")
 	require.NotContains(t, out.String(), "WILL BE")
 }

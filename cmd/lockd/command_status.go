@@ -114,10 +114,10 @@ func newStatus() *cobra.Command {
 lockd status --await-spare 5m   # before you stop a member`,
 		Long: `Show the leader, and the state of each server at --endpoints. Members that are not at --endpoints are listed
 next, as the leader sees them. Warnings report members that can't be reached or might not start again, damaged logs,
-slow disks and links, and members that run different releases. After a recovery, a warning shows how much of
---grant-delay is left. A line says whether the servers have access rules and enforce them. Further warnings report rules
-that differ between members or seem to have a typo, JWT keys that can't be fetched, and identities that are near their
-quota or must renew their certificates.
+slow disks, links that are too slow for elections, and members that run different releases. After a recovery, a
+warning shows how much of --grant-delay is left. A line says whether the servers have access rules and enforce them.
+Further warnings report rules that differ between members or seem to have a typo, JWT keys that can't be fetched, and
+identities that are near their quota or must renew their certificates.
 
 LAG is the number of log entries that a member lacks, DISK is the typical time to write and fsync a record, and LINKS is
 the typical round-trip time to each other member. The exit code is 69 if no leader is known, and 77 if the servers deny the

@@ -18,8 +18,8 @@ type reportedDelay struct {
 // member's own report of its disk comes first; the reports of others are used for members that were not asked.
 func (s Statuses) Slow() []string { return s.slow(true) }
 
-// slow includes links that are slow but short enough for elections only on request. Such links deserve no warning,
-// because the members may be far apart on purpose.
+// slow is like Slow. Unless withFarMembers is set, it leaves out slow links that are still fast enough for elections.
+// Such links deserve no warning, because the members may be far apart on purpose.
 func (s Statuses) slow(withFarMembers bool) (lines []string) {
 	var reported []reportedDelay
 	for i := range s {
