@@ -198,6 +198,7 @@ func (m *member) Decode(e environment.Event) (raft.Envelope, bool) {
 	}
 	must(err)
 	if sent, is := envelope.Message.(*raft.Append); is && len(sent.Entries) > 0 && m.world.Now() < m.starvedUntil && !m.world.Healed() {
+		m.world.Network.NoteFault(int(e.From), m.place, m.world.Now())
 		return envelope, false
 	}
 	envelope.Incarnation = e.SenderIncarnation

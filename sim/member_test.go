@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/lockfsm"
+	"lockd/raft"
 	"lockd/schedule"
 	"lockd/sim/internal/environment"
 	"lockd/wire"
@@ -23,4 +24,19 @@ func TestLateCallsAreTaken(t *testing.T) {
 	leader.Handle(gone)
 	require.Equal(t, before+1, leader.lastCall)
 	require.Zero(t, w.Count(schedule.ClientGhost).Observed)
+}
+
+// If the oracles did not learn of the loss, they would blame the follower for making no progress on a healthy link.
+func TestEntriesThatATrapDropsInFlightCountAsAFaultOfTheLink(t *testing.T) {
+	w, leader := worldWith(t)
+	follower := w.members[(leader.place+1)%len(w.members)]
+	sent := leader.Encode(raft.Envelope{From: leader.id, To: follower.id, Message: &raft.Append{
+		Term: 1, Entries: []raft.Entry{{Index: 1, Term: 1, Kind: raft.KindEmpty}},
+	}})
+	require.Less(t, w.Network.LastFault(leader.place, follower.place), w.Now())
+
+	follower.starvedUntil = w.Now() + second
+	_, delivered := follower.Decode(environment.Event{From: int32(leader.place), Bytes: sent.Bytes, Number: sent.Number})
+	require.False(t, delivered)
+	require.Equal(t, w.Now(), w.Network.LastFault(leader.place, follower.place))
 }
