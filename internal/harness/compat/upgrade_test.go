@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/testbed"
+	"lockd/lockfsm"
 	"lockd/trials"
 )
 
@@ -70,11 +71,12 @@ func TestReleasedBinaryCanBeInstalledAgain(t *testing.T) {
 	})
 }
 
-// A release ignores the number of the last record that this tree saves at a stop, and leaves it outdated or erases it.
-// If that looked like a loss on all members, the cluster would never serve again.
+// Releases before 0.7.0 ignore the number of the last record that this tree saves at a stop, and leave it outdated or
+// erase it. If that looked like a loss on all members, the cluster would never serve again.
 func TestReleasedBinaryInBetweenLetsNobodyAbstain(t *testing.T) {
-	forEachBinary(t, func(t *testing.T, released build) {
-		current := currentBuild(t)
+	directory := releasedBinaries(t)
+	forEachRelease(t, func(t *testing.T, r release, f facts) {
+		current, released := currentBuild(t), build{directory: filepath.Join(directory, string(r))}
 		members := startMixed(t, threeOf(released))
 		traffic := startTraffic(t, members)
 		for _, m := range members.Members { // one at a time, or the cluster version would rise
@@ -86,7 +88,7 @@ func TestReleasedBinaryInBetweenLetsNobodyAbstain(t *testing.T) {
 		traffic.finish(t)
 
 		builds := []build{current}
-		if filepath.Base(released.directory) == "0.6.0" { // it supports the same cluster version
+		if f.ClusterVersion == int(lockfsm.Newest) { // otherwise the release can't run the upgraded cluster
 			builds = append(builds, released, current)
 		}
 		for _, next := range builds {
