@@ -35,7 +35,7 @@ func (w *world) newProgram(place int) program {
 	return p
 }
 
-// releasedVersion is what the last release supports, and so the version from which most clusters are upgraded.
+// releasedVersion is what release 0.2.0 supports. Another value would change the runs of existing seeds.
 const releasedVersion lockfsm.Version = 5
 
 // drawOldVersion draws the version of an old binary. With several of them the version in force rises in steps.
