@@ -76,7 +76,7 @@ func startGuarded(t *testing.T, members int, options []client.Option, configure 
 	if g.Network != nil {
 		g.options = append(g.options, client.WithDialer(g.Dial))
 	} else {
-		g.AwaitNewestVersion()
+		g.AwaitReady()
 	}
 	return g
 }

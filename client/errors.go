@@ -118,7 +118,8 @@ func (e *RefusedError) Why() string {
 
 // Is reports whether the refusal matches target. The refusal matches ErrBusy if the lock was taken, ErrTimedOut if the
 // wait timed out, and ErrLost if the servers do not know the session. It matches ErrDenied if the access rules denied
-// the request, and errors.ErrUnsupported if the request needs a later cluster version than the current one.
+// the request, and errors.ErrUnsupported if the request needs a later cluster version than the current one, or if a
+// proxy does not pass it on.
 func (e *RefusedError) Is(target error) bool {
 	switch target {
 	case ErrBusy:

@@ -44,33 +44,50 @@ type Grant struct {
 // Grab acquires the lock name and leaves it held for options.TTL, counted from the end of the call, regardless of what
 // happens to this process. It is meant for scripts, and for work that is handed to another process. Call Renew to hold
 // the lock for longer, and Release to release it. Grab opens a session for the lock and renews it until Grab returns,
-// but not afterwards. If Grab fails, any session or lock that it left on the servers expires within the TTL. Grab
-// returns the same errors as NewSession and Lock.
+// but not afterwards. The session ends with the release. If Grab fails, it gives the lock back; if no server answers
+// then, the lock expires within the TTL. Grab returns the same errors as NewSession and Lock.
 func (c *Client) Grab(ctx context.Context, name string, options GrabOptions) (Grant, error) {
-	opening := c.beginWait(ctx, name)
-	session, err := c.NewSession(ctx, options.TTL)
-	if err != nil {
-		opening.endWait(err) // otherwise the Mutex reports the wait
-		return Grant{}, err
+	for began, wait := time.Now(), options.Wait; ; {
+		opening := c.beginWait(ctx, name)
+		session, err := c.newGrabSession(ctx, options.TTL)
+		if err != nil {
+			opening.endWait(err) // otherwise the Mutex reports the wait
+			return Grant{}, err
+		}
+		grant, err := session.grab(ctx, name, options)
+		if !session.awaitRegrab(ctx, err) {
+			return grant, err
+		}
+		if wait > 0 {
+			options.Wait = max(wait-time.Since(began), time.Millisecond)
+		}
 	}
-	mutex := session.Mutex(name, options.forMutex()...)
+}
+
+// grab takes a lock in a session of newGrabSession, and gives the session up. If that fails, it closes the session.
+func (s *Session) grab(ctx context.Context, name string, options GrabOptions) (_ Grant, err error) {
+	mutex := s.Mutex(name, options.forMutex()...)
 	if options.Wait == Forever {
 		err = mutex.Lock(ctx)
 	} else {
 		err = mutex.LockWithin(ctx, options.Wait)
 	}
-	grant := Grant{Name: name, Token: mutex.Token(), Session: session.ID(), Seat: mutex.Seat()}
+	grant := Grant{Name: name, Token: mutex.Token(), Session: s.ID(), Seat: mutex.Seat()}
 	if mutex.shape != lockfsm.Exclusive {
 		grant.Place = mutex.Place()
 	}
 	if err == nil {
-		err = session.Orphan(ctx)
+		err = s.Orphan(ctx)
 	}
 	if err != nil {
-		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-		defer cancel()
-		_ = session.Close(closing) // otherwise it ends after its TTL
+		s.closeUnused(ctx)
 		return Grant{}, err
 	}
 	return grant, nil
+}
+
+func (s *Session) closeUnused(ctx context.Context) {
+	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	_ = s.Close(closing) // otherwise it ends after its TTL
 }

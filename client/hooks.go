@@ -33,6 +33,8 @@ func init() {
 		WithCredentialOf: func(c *Client) Option { return func(s *settings) { s.credential = c.settings.credential } },
 		YieldAtLimits:    func(m *Mutex) { m.yieldsAlways = true },
 		AwaitRoomForSet:  (*Client).awaitRoomForSet,
+		NewGrabSession:   (*Client).newGrabSession,
+		AwaitRegrab:      (*Session).awaitRegrab,
 		NoticeExpiry:     (*Client).noticeExpiry,
 		Sessions:         (*Client).openSessions,
 		Connections: func(c *Client) (all []grpc.ClientConnInterface) {

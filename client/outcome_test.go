@@ -132,8 +132,14 @@ func TestSomeRefusalsStandAfterALostAnswer(t *testing.T) {
 func TestALasting404EndsACallWithoutADeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		notFound := status.Error(codes.Unimplemented, "404 (Not Found)")
-		err := changingCalls["revoke"](t.Context(), failingInTurn(t, notFound, notFound))
-		require.ErrorIs(t, err, errors.ErrUnsupported)
-		require.ErrorContains(t, err, "no endpoint passes the service lockd.v1.Operations on: 404 (Not Found)")
+		c := failingInTurn(t, notFound, notFound)
+		_, history := c.History(t.Context(), "a")
+		_, identity := c.WhoAmI(t.Context())
+		for _, err := range []error{changingCalls["revoke"](t.Context(), c), c.DisableRules(t.Context()), history, identity} {
+			require.ErrorIs(t, err, errors.ErrUnsupported)
+			require.ErrorContains(t, err, "no endpoint passes the service lockd.v1.Operations on: 404 (Not Found)")
+		}
+		err := changingCalls["revoke"](t.Context(), failingInTurn(t, errConnectionLost, notFound))
+		require.ErrorIs(t, err, ErrUnknownOutcome, "the first attempt may have been executed")
 	})
 }

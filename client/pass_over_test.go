@@ -32,7 +32,7 @@ type queue struct {
 
 func newQueue(t *testing.T) *queue {
 	q := &queue{Server: lockdtest.StartThree(t), t: t}
-	q.AwaitNewestVersion()
+	q.AwaitReady()
 	q.operator, q.follower = q.Client(), q.Leader()%3+1
 	var err error
 	q.held, err = q.operator.Locks().Lock(t.Context(), "a")

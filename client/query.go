@@ -95,13 +95,13 @@ func (c *Client) Init(ctx context.Context, above uint64) (last uint64, err error
 // leader's rules are in report-only mode, in which violations are reported but not refused. The rules must also give
 // the caller the right to manage the cluster: this right is checked even in report-only mode.
 func (c *Client) DisableRules(ctx context.Context) error {
-	_, err := c.ask(ctx, "disable access rules", "", &lockdv1.DisableRulesRequest{})
+	_, err := c.askOperations(ctx, "disable access rules", "", &lockdv1.DisableRulesRequest{})
 	return err
 }
 
 // Renew renews a session for its full TTL. It is meant for sessions that no client renews automatically, such as those
 // of Grab. If a lock of the session was revoked, the session is not renewed, and the error wraps a *RevokedError. If
-// you get that error, stop the work and call Release.
+// you get that error, stop the work and call Release. After the release of a grab, the error matches ErrLost.
 func (c *Client) Renew(ctx context.Context, session uint64) error {
 	_, err := c.ask(ctx, "renew", fmt.Sprint(session), &lockdv1.RenewSessionRequest{Session: session})
 	return err

@@ -27,6 +27,7 @@ const (
 type Session struct {
 	client  *Client
 	handles atomic.Uint64 // number of handles so far
+	grabTTL time.Duration // the TTL that Orphan detaches the session for; zero: Orphan only renews it
 
 	status  atomic.Pointer[sessionStatus]
 	changes chan State    // the latest state, if it was not read yet
@@ -254,7 +255,7 @@ func (s *Session) Orphan(ctx context.Context) error {
 	if err := s.Err(); err != nil {
 		return err
 	}
-	if err := s.client.Renew(ctx, s.ID()); err != nil {
+	if err := s.renewLast(ctx); err != nil {
 		return err
 	}
 	s.mutex.Lock()

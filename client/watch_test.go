@@ -108,13 +108,14 @@ func TestAWatchOutlastsAProxysStray404ButNotALastingOne(t *testing.T) {
 			<-time.After(unroutedPatience / 4)
 			return status.Error(codes.Unimplemented, "404 (Not Found)")
 		}
-		c, _ := scripted(t, notFound, notFound, notFound, sending(errBroken, "1"), notFound, notFound, notFound, notFound, notFound)
+		c, s := scripted(t, notFound, notFound, notFound, sending(errBroken, "1"), notFound, notFound, notFound, notFound, notFound)
 		var cursors []string
 		var last error
 		for e, err := range c.Watch(t.Context(), "") {
 			cursors, last = append(cursors, e.Cursor), err
 		}
 		require.Equal(t, []string{"1", ""}, cursors)
+		require.Greater(t, len(s.seen()), 6, "the count of 404s begins again after a message")
 		require.ErrorIs(t, last, errors.ErrUnsupported)
 		require.ErrorContains(t, last, "no endpoint passes the service lockd.v1.Operations on: 404 (Not Found)")
 	})

@@ -97,6 +97,10 @@ type Config struct {
 	// between two pieces of 64 KiB.
 	ScrubInterval time.Duration
 
+	// SmallTokens keeps the wall clock from raising the tokens, so that a new cluster begins with token 1. It is for
+	// tests only: such a cluster repeats tokens when its data is lost.
+	SmallTokens bool
+
 	Limits Limits
 	// Logger defaults to slog.Default. The node never blocks on it while serving: another goroutine writes the lines,
 	// and drops them if the handler fails or lags too far. SIGPIPE is caught during these writes.

@@ -42,7 +42,7 @@ func TestNothingStartsInAnUnfinishedRecovery(t *testing.T) {
 }
 
 func TestABackupStopsOnlyAMemberThatWouldBootstrapOrOverwriteIt(t *testing.T) {
-	backup := formation.RecoveredSnapshot(1<<53, lockfsm.Newest, lockfsm.Settings{}).Data
+	backup := formation.RecoveredSnapshot(1<<53, lockfsm.Newest, lockfsm.Settings{}, 0).Data
 	ownNames := []string{"identity", "identity.new", "successor", "room.new", "0000000000000001.segment", "snapshot-0000000000000001"}
 	for _, name := range append([]string{"monday", "LOCK", "backup.new", "snapshot-20250101"}, ownNames...) {
 		data := t.TempDir()

@@ -200,6 +200,7 @@ func (d *Daemon) newServer(cluster wal.ClusterID, stored raft.Stored) (*server.S
 		Raft: d.config.raft(d.incarnation), Version: supported, SnapshotBytes: d.config.Limits.SnapshotBytes,
 		MaxCalls: d.config.Limits.Calls, ClockInterval: clockInterval, RenewalDelay: renewalDelay, LeaderWait: d.config.ElectionTimeout,
 		Cluster: binary.BigEndian.Uint64(cluster[:]), EventBytes: int(min(d.config.Limits.StateBytes/8, maxEventBytes)),
+		SmallTokens: d.config.SmallTokens,
 	}, stored, 0)
 }
 

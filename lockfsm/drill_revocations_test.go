@@ -64,5 +64,9 @@ func (d *drill) drawMaximum(minimum time.Duration) time.Duration {
 func (d *drill) drawStamp() lockfsm.Command {
 	const today = 1_800_000_000_000
 	usual := lockfsm.UnixTime(today + d.Below(100_000))
-	return lockfsm.Stamp{At: orEdge(d, usual, 0, -1, lockfsm.UnixTime(d.Time.Milliseconds()), math.MaxInt64)}
+	const in2020, in2120 = 1_577_836_800_000, 4_733_510_400_000
+	return lockfsm.Stamp{
+		At:      orEdge(d, usual, 0, -1, lockfsm.UnixTime(d.Time.Milliseconds()), math.MaxInt64, in2020, in2020+1, in2120-1, in2120),
+		NoFloor: d.Version >= lockfsm.FloorVersion && d.oneIn(4),
+	}
 }

@@ -92,7 +92,7 @@ func (d *drill) drawAny(c *client) lockfsm.Command {
 	case 7, 8:
 		return d.remember(lockfsm.Cancel{Request: d.drawRequest(c), Target: d.nearSequence(c)})
 	case 9:
-		if d.Version >= lockfsm.PresenceVersion && d.oneIn(2) {
+		if d.Version.Supports(lockfsm.Presence{}) && d.oneIn(2) {
 			return d.drawPresence()
 		}
 		return d.drawWithdraw()
@@ -103,6 +103,10 @@ func (d *drill) drawAny(c *client) lockfsm.Command {
 	case 11:
 		if d.mayRevoke() {
 			return pick(d, d.drawRenew(c), d.drawRenew(c), d.drawStamp())
+		}
+	case 12:
+		if d.Version >= lockfsm.DetachVersion && d.oneIn(2) {
+			return d.remember(d.drawDetach(c))
 		}
 	}
 	return d.drawUnnumbered(c)
@@ -147,6 +151,13 @@ func (d *drill) drawOpen() lockfsm.Command {
 	}
 }
 
+func (d *drill) drawDetach(c *client) lockfsm.Command {
+	return lockfsm.Detach{
+		Session: pick(d, c.session, c.session, d.drawSession()),
+		TTL:     orEdge(d, time.Duration(1+d.Below(12))*time.Second, lockfsm.MinTTL-1, lockfsm.MaxTTL, lockfsm.MaxTTL+1),
+	}
+}
+
 func (d *drill) drawAcquire(c *client) lockfsm.Command {
 	acquire := lockfsm.Acquire{
 		Request: d.drawRequest(c),
@@ -167,7 +178,7 @@ func (d *drill) drawAcquire(c *client) lockfsm.Command {
 	if d.Version >= lockfsm.WaitLimitVersion && (acquire.Wait == lockfsm.Forever || d.oneIn(50)) && d.oneIn(4) {
 		acquire.WaitLimit = orEdge(d, pick(d, 1, time.Second, 3*time.Second), -1, lockfsm.MaxWait, lockfsm.MaxWait+1)
 	}
-	if d.Version >= lockfsm.PresenceVersion {
+	if d.Version.Supports(lockfsm.Presence{}) {
 		acquire.Client = lockfsm.ClientID(d.Below(3))
 	}
 	return acquire

@@ -13,7 +13,7 @@ import (
 // everyCommand has one command of each kind.
 var everyCommand = slices.Concat(oldestCommands, []Command{
 	Revoke{Name: "a", Token: 9}, Stamp{At: 5}, Attributed{Caller{Identity: "i"}, Close{Session: 5}}, RequireRules{true},
-	Presence{Identity: "i", Client: 7, Away: true},
+	Presence{Identity: "i", Client: 7, Away: true}, Detach{Session: 3, TTL: time.Hour},
 })
 
 // oldestCommands has one command of each kind that version 1 has.
@@ -92,6 +92,16 @@ func TestTheBytesOfVersion7NeverChange(t *testing.T) {
 	require.Panics(t, func() { version7.Encode(nil, Renew{Sessions: []SessionID{1, 3}, NextRevocation: []uint64{1}}) })
 }
 
+func TestTheBytesOfVersion12NeverChange(t *testing.T) {
+	for expected, command := range map[string]Command{
+		"0c100380b09dc2df01": Detach{Session: 3, TTL: 30 * time.Second},
+		"0c0c80c0e285e36801": Stamp{At: 1_800_000_000_000, NoFloor: true},
+	} {
+		require.Equal(t, expected, hex.EncodeToString(version12.Encode(nil, command)), "%#v", command)
+		require.Panics(t, func() { version11.Encode(nil, command) }, "an older binary would not carry out %#v", command)
+	}
+}
+
 func TestTheBytesOfVersion10NeverChange(t *testing.T) {
 	acquire := Acquire{Request: Request{Session: 1, Sequence: 2, Acknowledged: 1}, Name: "a", Wait: Forever, WaitLimit: 30 * time.Second}
 	require.Equal(t, "0a05010201016100010000000080b09dc2df01", hex.EncodeToString(version10.Encode(nil, acquire)))
@@ -117,7 +127,7 @@ func drawCommand(t *rapid.T, v Version) Command {
 		Acknowledged: Sequence(number("acknowledged")),
 	}
 	flag := func(label string) bool { return v >= version7 && rapid.Bool().Draw(t, label) }
-	switch rapid.IntRange(0, 11).Draw(t, "kind") {
+	switch rapid.IntRange(0, 12).Draw(t, "kind") {
 	case 0:
 		return Open{Nonce: number("nonce"), TTL: duration("TTL"), Owner: text("owner")}
 	case 1:
@@ -159,7 +169,11 @@ func drawCommand(t *rapid.T, v Version) Command {
 		}
 	case 10:
 		if v >= version7 {
-			return Stamp{At: UnixTime(number("time of day"))}
+			return Stamp{At: UnixTime(number("time of day")), NoFloor: v >= version12 && flag("no floor")}
+		}
+	case 11:
+		if v >= version12 {
+			return Detach{Session: request.Session, TTL: duration("TTL")}
 		}
 	}
 	return Clock{}

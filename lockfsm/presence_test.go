@@ -22,7 +22,7 @@ func (s *story) causes() (causes []Cause) {
 func TestTheWaitersOfAClientThatIsAwayArePassedOver(t *testing.T) {
 	for _, shape := range []Shape{Exclusive, Seats(1)} {
 		s := tell(t)
-		s.do(Upgrade{To: PresenceVersion})
+		s.do(Upgrade{To: version11})
 		holder := s.ask(1, shape)
 		s.ask(2, shape)
 		s.ask(2, shape)
@@ -49,7 +49,7 @@ func TestAWaiterKeepsItsPlaceUnlessItsOwnClientIsStillMarked(t *testing.T) {
 		"the holder":       {{Client: 1, Away: true}},
 	} {
 		s := tell(t)
-		s.do(Upgrade{To: PresenceVersion})
+		s.do(Upgrade{To: version11})
 		holder, waiter := s.ask(1, Exclusive), s.ask(2, Exclusive)
 		for _, mark := range marks {
 			s.do(mark)

@@ -42,6 +42,7 @@ func TestAllStateIsInTheSnapshotOrDerived(t *testing.T) {
 		"lockfsm.Machine.events":        "it is scratch space for one entry",
 		"lockfsm.Machine.caller":        "it is scratch space for one entry",
 		"lockfsm.Machine.attributed":    "it is scratch space for one entry",
+		"lockfsm.Machine.timersWait":    "it is scratch space for one entry",
 		"lockfsm.Machine.admissions":    "it is scratch space for one entry",
 		"lockfsm.Machine.step":          "it is scratch space for one entry",
 		"lockfsm.Machine.cachedSession": "it is scratch space for one entry",

@@ -57,7 +57,7 @@ func (s *Server) startItems(b *batch) {
 			} else { // it may outlast its call in the backlog, and nothing bounds the fields that it does not use
 				t.Hold, t.Names = Hold{Ticket: item.Ticket, Token: item.Token}, nil
 			}
-			b.items[i] = s.addCall(Call{Request: t, From: b.call.From}, new(item.traits()))
+			b.items[i] = s.calls.add(Call{Request: t, From: b.call.From}, new(item.traits()))
 			s.dispatch(b.items[i])
 		}
 	}

@@ -35,6 +35,9 @@ func defineCommands() {
 	})
 	command(func(lockfsm.Renew) traits { return traits{Retry: operation.Idempotent, Needs: toKeep, Renews: true} })
 	command(func(lockfsm.Close) traits { return traits{Retry: operation.Unsafe, Needs: toKeep} })
+	command(func(lockfsm.Detach) traits {
+		return traits{Retry: operation.Idempotent, Needs: toKeep, Since: lockfsm.DetachVersion}
+	})
 	command(func(a lockfsm.Acquire) traits {
 		return traits{Retry: byNumber(a.Request), Needs: access.On(a.Name, access.Lock), MayWait: mayWait(a), Bytes: len(a.Value)}
 	})

@@ -1,9 +1,6 @@
 package server
 
-import (
-	"lockd/internal/product/operation"
-	"lockd/lockfsm"
-)
+import "lockd/lockfsm"
 
 // The leader marks a client as away when the last of its calls for locks is hung up, and clears the mark when the entry
 // of a later call is applied. So it need not foresee hand-overs, and a mark that comes after a grant does nothing.
@@ -29,26 +26,6 @@ func clientOf(asked *Call) client {
 		return client{}
 	}
 	return client{asked.From.Identity, id}
-}
-
-// hasPresence reports whether waiters can be passed over, as far as the applied entries tell.
-func (s *Server) hasPresence() bool { return s.machine.Version() >= lockfsm.PresenceVersion }
-
-// addCall makes the record of a call. Until waiters can be passed over, it takes the client's ID out of the request.
-// The record keeps the ID, because a new leader may yet find the version and a mark in entries that it has not applied.
-func (s *Server) addCall(asked Call, traits *operation.Traits) *call {
-	c := s.calls.add(asked, traits)
-	if c.client.id == 0 || s.hasPresence() {
-		return c
-	}
-	switch r := c.Request.(type) {
-	case lockfsm.Acquire:
-		r.Client = 0
-		c.Request = r
-	case *ticket:
-		r.Client = 0
-	}
-	return c
 }
 
 // handleHangup ends a call whose caller has gone, and marks the clients that are left without a call. The call may be
@@ -86,9 +63,6 @@ func (s *Server) isStaleMark(command lockfsm.Command) bool {
 
 // setPresence proposes a change with the next Drain, but only once for calls that arrive together.
 func (s *Server) setPresence(of client, away bool) {
-	if !s.hasPresence() {
-		return
-	}
 	change := lockfsm.Presence{Identity: of.identity, Client: of.id, Away: away}
 	if last := len(s.ownCommands) - 1; last < 0 || s.ownCommands[last] != lockfsm.Command(change) {
 		s.ownCommands = append(s.ownCommands, change)

@@ -90,16 +90,6 @@ func TestNobodyIsMarkedWhoHasNotHungUp(t *testing.T) {
 	}
 }
 
-func TestWaitersKeepTheirPlacesUntilTheVersionIsInForce(t *testing.T) {
-	c := newCluster(t, 3, func(config *Config) { config.Version = lockfsm.PresenceVersion - 1 })
-	c.pass(2 * electionTimeout)
-	holder := c.holder("a")
-	poll, call := c.queueTickets()
-	c.deliver(Hangup{ID: call})
-	c.ask(c.leader(), Unhold{holder.Ticket})
-	require.Equal(t, poll.Items[0].Ticket, c.holderOf("a"))
-}
-
 func TestAClientComesBackToALeaderThatHasNotAppliedItsLog(t *testing.T) {
 	c := newCluster(t, 3)
 	c.holder("a")
@@ -116,7 +106,7 @@ func TestAClientComesBackToALeaderThatHasNotAppliedItsLog(t *testing.T) {
 		c.restart(m)
 	}
 	c.until(func() bool { return c.leader() != nil })
-	require.Less(t, c.leader().server.Machine().Version(), lockfsm.PresenceVersion)
+	require.Less(t, c.leader().server.Machine().Version(), lockfsm.Lowest)
 	c.send(c.leader(), acquire)
 	c.pass(electionTimeout)
 	require.Equal(t, 1, c.leader().server.Machine().Lock("a").Waiters)

@@ -39,7 +39,7 @@ func (k *knobs) reachLimits(d draw.Draws) {
 // startHoarding begins a cluster whose lock machine takes small steps, and starts the hoarder.
 func (w *world) startHoarding() {
 	w.hoarder = hoarder{draws: draw.New(w.config.Seed, "hoarder"), nonce: 1}
-	w.startFrom(formation.RecoveredSnapshot(0, lockfsm.Newest, lockfsm.Settings{Step: w.knobs.step}))
+	w.startFrom(formation.RecoveredSnapshot(0, lockfsm.Newest, lockfsm.Settings{Step: w.knobs.step}, 0))
 	w.Plan(fillInterval, environment.Event{Kind: hoarderActs})
 }
 

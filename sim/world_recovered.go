@@ -86,7 +86,7 @@ func (w *world) takeOver(left predecessorState) {
 	former := oracle.Predecessor{Told: left.told}
 	if w.config.Profile == Delayed {
 		former.Lease = left.longestTTL
-		w.startFrom(formation.RecoveredSnapshot(w.epoch, lockfsm.Oldest, lockfsm.Settings{GrantsFrom: left.longestTTL}))
+		w.startFrom(formation.RecoveredSnapshot(w.epoch, lockfsm.Oldest, lockfsm.Settings{GrantsFrom: left.longestTTL}, w.recoveryTime()))
 	}
 	w.judge.Succeeds(former)
 	w.resource.formerToken = left.told
@@ -96,6 +96,11 @@ func (w *world) takeOver(left predecessorState) {
 	for _, r := range w.resource.registers {
 		r.value = 0
 	}
+}
+
+// recoveryTime returns the time of day on the operator's machine, whose clock may not be set.
+func (w *world) recoveryTime() lockfsm.UnixTime {
+	return draw.Pick(draw.New(w.config.Seed, "recovery time"), 0, lockfsm.UnixTime(firstDay/millisecond))
 }
 
 func (w *world) longestTTL() (longest time.Duration) {

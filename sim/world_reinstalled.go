@@ -15,7 +15,7 @@ import (
 // renew, use and close their sessions by number. So no session of the second cluster may have such a number.
 
 // reinstall runs a fresh cluster for a while, and makes this run that of a second fresh cluster. The resource starts
-// empty, since the tokens begin with 1 again.
+// empty, since wrong wall clocks may let the tokens fall.
 func (w *world) reinstall() {
 	luck := draw.New(w.config.Seed, "reinstallation")
 	earlier := newPredecessor(w, luck.Uint64())
@@ -38,5 +38,5 @@ func (w *world) startFrom(first raft.Snapshot) {
 
 // startIn lets the log begin with a snapshot in which a version is in force.
 func (w *world) startIn(version lockfsm.Version) {
-	w.startFrom(formation.RecoveredSnapshot(0, version, lockfsm.Settings{Step: w.knobs.step}))
+	w.startFrom(formation.RecoveredSnapshot(0, version, lockfsm.Settings{Step: w.knobs.step}, 0))
 }

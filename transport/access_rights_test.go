@@ -44,6 +44,7 @@ var allowedCallers = []struct {
 	{lockfsm.Release{Name: "team/1", Token: 1}, callers},
 	{lockfsm.Cancel{Request: unknownSession, Target: 1}, callers},
 	{lockfsm.Close{Session: unknownSession.Session}, callers},
+	{lockfsm.Detach{Session: unknownSession.Session, TTL: time.Minute}, callers},
 	{server.Unhold{Ticket: unknownSession.Session}, callers},
 	{server.Hold{Name: "team/1", Ticket: unknownSession.Session, Token: 1}, callers},
 	{batchOf(server.ReleaseTicket, server.Hold{Ticket: unknownSession.Session}), callers},

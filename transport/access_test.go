@@ -72,7 +72,6 @@ func startRuled(t *testing.T, size int, rules string, configure ...func(*daemon.
 		}
 	})...)
 	c.StartAll().AwaitReady()
-	c.AwaitNewestVersion()
 	return c
 }
 

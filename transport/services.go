@@ -154,6 +154,10 @@ func (s operationsService) AcquireStrict(ctx context.Context, m *lockdv1.Acquire
 	return unary[*lockdv1.Result](ctx, s.clients, m)
 }
 
+func (s operationsService) DetachSession(ctx context.Context, m *lockdv1.DetachSessionRequest) (*lockdv1.Result, error) {
+	return unary[*lockdv1.Result](ctx, s.clients, m)
+}
+
 func (s operationsService) Revoke(ctx context.Context, m *lockdv1.RevokeRequest) (*lockdv1.RevokeResponse, error) {
 	return unary[*lockdv1.RevokeResponse](ctx, s.clients, m)
 }

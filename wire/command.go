@@ -48,6 +48,15 @@ func renewFromProto(m *lockdv1.RenewSessionRequest) lockfsm.Renew {
 	return renewal(m.GetSession(), m.GetNextRevocation())
 }
 
+func detachToProto(d lockfsm.Detach) *lockdv1.DetachSessionRequest {
+	return &lockdv1.DetachSessionRequest{Session: uint64(d.Session), Ttl: duration(d.TTL)}
+}
+
+func detachFromProto(m *lockdv1.DetachSessionRequest) (lockfsm.Detach, error) {
+	ttl, err := span("ttl", m.GetTtl())
+	return lockfsm.Detach{Session: lockfsm.SessionID(m.GetSession()), TTL: ttl}, err
+}
+
 func closeToProto(c lockfsm.Close) *lockdv1.CloseSessionRequest {
 	return &lockdv1.CloseSessionRequest{Session: uint64(c.Session), Forced: c.Forced}
 }

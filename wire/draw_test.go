@@ -169,6 +169,9 @@ var requestDraws = []func(*rapid.T) server.Request{
 		return lockfsm.Close{Session: draw[lockfsm.SessionID](t, "session")}
 	},
 	func(t *rapid.T) server.Request {
+		return lockfsm.Detach{Session: draw[lockfsm.SessionID](t, "session"), TTL: time.Duration(rapid.Int64().Draw(t, "TTL"))}
+	},
+	func(t *rapid.T) server.Request {
 		return lockfsm.Acquire{Request: drawNumbered(t), Name: rapid.String().Draw(t, "name"), Value: drawText(t, "value"), Wait: drawWait(t)}
 	},
 	func(t *rapid.T) server.Request {

@@ -12,6 +12,7 @@ func init() {
 	defineCheckedRequest(alwaysValid(openToProto), openFromProto)
 	defineCheckedRequest(renewToProto, alwaysValid(renewFromProto))
 	defineRequest(closeToProto, closeFromProto)
+	defineCheckedRequest(alwaysValid(detachToProto), detachFromProto)
 	defineRequestEncoder(alwaysValid(acquireToProto))
 	defineRequestDecoder(acquireFromProto[*lockdv1.AcquireRequest])
 	defineRequestDecoder(strictAcquireFromProto)

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"lockd/daemon"
 	"lockd/internal/harness/lockdtest"
 )
 
@@ -27,14 +28,20 @@ type Cluster struct {
 // the test, and the members' logs are printed if the test has failed. On Windows, where members don't run, Start skips
 // the test.
 //
-// Inside synctest.Test, the cluster runs in virtual time, with its network and its disks in memory.
+// Inside synctest.Test, the cluster runs in virtual time, with its network and its disks in memory. Its tokens count
+// from 1, in real time too, unlike those of a real cluster, which follow the clock.
 func Start(t testing.TB) *Cluster {
 	t.Helper()
 	skipOnWindows(t)
-	return start(t, lockdtest.New(t, clusterSize))
+	return start(t, newMembers(t))
 }
 
 const clusterSize = 3
+
+// newMembers prepares a cluster whose tokens count from 1, so that tests can assert them.
+func newMembers(t testing.TB) *lockdtest.Server {
+	return lockdtest.New(t, clusterSize, func(config *daemon.Config) { config.SmallTokens = true })
+}
 
 func skipOnWindows(t testing.TB) {
 	t.Helper()

@@ -74,7 +74,7 @@ func (r *Run) execute(t *testing.T, body func(*Run, *lockdtest.Server)) {
 	r.labelGoroutines("the test")
 	r.begin(t)
 	r.resource, r.changed, r.deadline = make(turn, 1), make(chan struct{}, 1), time.NewTimer(r.patience)
-	members := lockdtest.New(r, clusterSize)
+	members := newMembers(r)
 	members.Network.Seed = r.Seed()
 	select {
 	case <-r.spawn(func() { body(r, members) }):

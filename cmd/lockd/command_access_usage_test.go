@@ -81,7 +81,6 @@ func TestUsageCountsEachCallOnceWhereverItArrives(t *testing.T) {
 	g := guarded{t: t, directory: t.TempDir()}
 	rules := g.writeRules("see", "lock", "revoke")
 	g.Server = lockdtest.New(t, 3, func(c *daemon.Config) { c.AccessRules, c.ElectionTimeout = rules, time.Second }).StartAll()
-	g.AwaitNewestVersion()
 	g.AwaitReady()
 	for _, node := range g.Nodes {
 		post := func(path, body string) {

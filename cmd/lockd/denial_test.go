@@ -34,7 +34,7 @@ func (g guarded) start() guarded {
 	g.directory = g.t.TempDir()
 	rules := g.writeRules("lock", "see", "revoke")
 	g.Server = lockdtest.New(g.t, 1, func(c *daemon.Config) { c.AccessRules = rules }).StartAll()
-	g.AwaitNewestVersion()
+	g.AwaitReady()
 	return g
 }
 

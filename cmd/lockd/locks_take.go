@@ -26,22 +26,30 @@ var errWaitOver = fmt.Errorf("the wait is over: %w", context.DeadlineExceeded)
 // errPartLost ends an attempt to take a set.
 var errPartLost = errors.New("a lock was released or revoked while the others were awaited")
 
-// takeLocks waits for the locks. A set starts again, with the rest of its wait, if one of its locks is taken from it,
-// or if it meets a limit or a quota.
+// errRegrab ends an attempt to grab a lock whose session has expired earlier than the TTL that the user has asked for.
+var errRegrab = errors.New("the session has expired in the queue")
+
+// takeLocks waits for the locks until a signal ends the wait.
 func takeLocks(servers *serverFlags, request *lockRequest, reached *client.Client, notes io.Writer, names ...string) (*heldLocks, error) {
-	defer servers.refusals.print(notes)()
-	defer request.hintAtWait(notes, servers)()
 	ctx, stop := untilInterrupted(commandline.EndingSignals)
 	defer stop()
+	return takeLocksUntil(ctx, servers, request, reached, notes, names...)
+}
+
+// takeLocksUntil waits for the locks. A set starts again, with the rest of its wait, if one of its locks is taken from
+// it, or if it meets a limit or a quota. So does a grab after errRegrab.
+func takeLocksUntil(ctx context.Context, servers *serverFlags, request *lockRequest, reached *client.Client, notes io.Writer, names ...string) (*heldLocks, error) {
+	defer servers.refusals.print(notes)()
+	defer request.hintAtWait(notes, servers)()
 	began := time.Now()
 	waiting, cancel := untilWaitIsOver(ctx, servers, request)
 	defer cancel()
 	for retry := 0; ; retry++ {
-		held, err := takeOnce(ctx, servers, request, reached, began, names)
-		if err == nil || len(names) == 1 {
+		switch held, err := takeOnce(ctx, waiting, servers, request, reached, began, names); {
+		case errors.Is(err, errRegrab), errors.Is(err, errPartLost):
+		case err == nil || len(names) == 1:
 			return held, err
-		}
-		if !errors.Is(err, errPartLost) {
+		default:
 			if err := hooks.AwaitRoomForSet(reached, waiting, len(names), err, retry); err != nil {
 				return nil, err
 			}
@@ -61,7 +69,8 @@ func untilWaitIsOver(ctx context.Context, servers *serverFlags, request *lockReq
 }
 
 // takeOnce opens a session and waits for the locks. If that fails or a signal ends the wait, the session is closed.
-func takeOnce(ctx context.Context, servers *serverFlags, request *lockRequest, reached *client.Client, began time.Time, names []string) (*heldLocks, error) {
+// waiting ends with the user's wait.
+func takeOnce(ctx, waiting context.Context, servers *serverFlags, request *lockRequest, reached *client.Client, began time.Time, names []string) (*heldLocks, error) {
 	session, err := openSession(ctx, servers, request, reached, began)
 	if err != nil {
 		return nil, err
@@ -85,12 +94,25 @@ func takeOnce(ctx context.Context, servers *serverFlags, request *lockRequest, r
 	if err == nil {
 		err = context.Cause(ctx) // a signal may have arrived together with the grant
 	}
+	if err == nil && request.grabs {
+		err = held.letGo(ctx, servers)
+	}
 	if err != nil {
 		releaseUnused(request, reached, held.mutexes[0])
 		_ = closeSession(session, err) // if this fails, the session expires after its TTL
+		if hooks.AwaitRegrab(session, waiting, err) {
+			return nil, errRegrab
+		}
 		return nil, explainWait(err)
 	}
 	return held, nil
+}
+
+// letGo leaves a grabbed lock to the servers.
+func (h *heldLocks) letGo(ctx context.Context, servers *serverFlags) error {
+	ctx, cancel := servers.within(ctx)
+	defer cancel()
+	return h.session.Orphan(ctx)
 }
 
 // take calls lock for one mutex after the other. The loss of an earlier one ends the wait.
@@ -179,6 +201,9 @@ func explainWait(err error) error {
 func openSession(ctx context.Context, servers *serverFlags, request *lockRequest, reached *client.Client, began time.Time) (*client.Session, error) {
 	ctx, cancel := untilAnswered(ctx, servers, request, began)
 	defer cancel()
+	if request.grabs {
+		return hooks.NewGrabSession(reached, ctx, time.Duration(*request.ttl))
+	}
 	return reached.NewSession(ctx, time.Duration(*request.ttl))
 }
 

@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -30,7 +32,9 @@ func TestReleasedDataIsOpenedWhole(t *testing.T) {
 	environment := []string{"LOCKD_ENDPOINTS=" + nodes[0].ClientAddress() + "," + nodes[1].ClientAddress() + "," + nodes[2].ClientAddress()}
 	require.Equal(t, outcome{out: "valid\n"}, lockd(environment, "check", "old/held", "1"))
 	require.Contains(t, lockd(environment, "show", "old/held").out, "kept since the release")
-	require.Contains(t, lockd(environment, "acquire", "new").out, "7", "tokens go on to rise")
+	token, err := strconv.ParseUint(strings.TrimSpace(lockd(environment, "acquire", "-q", "new").out), 10, 64)
+	require.NoError(t, err)
+	require.Greater(t, token, uint64(6), "tokens go on to rise")
 
 	restored := lockd(nil, "snapshot", "restore", filepath.Join(directory, "snapshot"), "--members", "1,2,3", "--into", filepath.Join(directory, "new"))
 	require.Contains(t, restored.out+restored.errors, "6 held locks")

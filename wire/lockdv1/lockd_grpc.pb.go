@@ -892,6 +892,7 @@ var Holds_ServiceDesc = grpc.ServiceDesc{
 
 const (
 	Operations_Init_FullMethodName          = "/lockd.v1.Operations/Init"
+	Operations_DetachSession_FullMethodName = "/lockd.v1.Operations/DetachSession"
 	Operations_HoldBatch_FullMethodName     = "/lockd.v1.Operations/HoldBatch"
 	Operations_AcquireStrict_FullMethodName = "/lockd.v1.Operations/AcquireStrict"
 	Operations_Revoke_FullMethodName        = "/lockd.v1.Operations/Revoke"
@@ -912,6 +913,10 @@ type OperationsClient interface {
 	// Init bootstraps a cluster whose initial members wait for that. Until the cluster has a leader it is refused as
 	// NOT_LEADER, so retry it. It is idempotent, and changes nothing in an existing cluster.
 	Init(ctx context.Context, in *InitRequest, opts ...grpc.CallOption) (*InitResponse, error)
+	// DetachSession lets the locks of a session or a ticket outlive their process: it raises the TTL to `ttl` and renews
+	// the session, which from then on ends with the release of its last lock. It is idempotent. It is refused as
+	// STALE_TOKEN if the session holds no lock, or one of its locks was revoked. It needs cluster version 12.
+	DetachSession(ctx context.Context, in *DetachSessionRequest, opts ...grpc.CallOption) (*Result, error)
 	// HoldBatch is Hold and Unhold for up to 256 tickets in one call: docs/reference/batches.md. Any member takes it, and it is
 	// idempotent. It refuses unknown fields.
 	HoldBatch(ctx context.Context, in *HoldBatchRequest, opts ...grpc.CallOption) (*HoldBatchResponse, error)
@@ -923,8 +928,8 @@ type OperationsClient interface {
 	// History lists the last grants of a lock, as far as the member that answers remembers them.
 	History(ctx context.Context, in *HistoryRequest, opts ...grpc.CallOption) (*HistoryResponse, error)
 	// Watch sends the present state of the locks with a prefix, and then all their events in the order of the log. Any
-	// member serves it. After any error but INVALID_ARGUMENT and UNIMPLEMENTED, and after 10 seconds without a message,
-	// go on at the next member with the cursor of the last event. Over HTTP it is GET /v2/watch, as server-sent events.
+	// member serves it. After any error but INVALID_ARGUMENT, and after 10 seconds without a message, go on at the next
+	// member with the cursor of the last event. Over HTTP it is GET /v2/watch, as server-sent events.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
 	// WhoAmI tells the caller its identity, and its rights by the access rules of the member that answers. It needs no
 	// right, and no leader.
@@ -949,6 +954,16 @@ func (c *operationsClient) Init(ctx context.Context, in *InitRequest, opts ...gr
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(InitResponse)
 	err := c.cc.Invoke(ctx, Operations_Init_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *operationsClient) DetachSession(ctx context.Context, in *DetachSessionRequest, opts ...grpc.CallOption) (*Result, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Result)
+	err := c.cc.Invoke(ctx, Operations_DetachSession_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -1054,6 +1069,10 @@ type OperationsServer interface {
 	// Init bootstraps a cluster whose initial members wait for that. Until the cluster has a leader it is refused as
 	// NOT_LEADER, so retry it. It is idempotent, and changes nothing in an existing cluster.
 	Init(context.Context, *InitRequest) (*InitResponse, error)
+	// DetachSession lets the locks of a session or a ticket outlive their process: it raises the TTL to `ttl` and renews
+	// the session, which from then on ends with the release of its last lock. It is idempotent. It is refused as
+	// STALE_TOKEN if the session holds no lock, or one of its locks was revoked. It needs cluster version 12.
+	DetachSession(context.Context, *DetachSessionRequest) (*Result, error)
 	// HoldBatch is Hold and Unhold for up to 256 tickets in one call: docs/reference/batches.md. Any member takes it, and it is
 	// idempotent. It refuses unknown fields.
 	HoldBatch(context.Context, *HoldBatchRequest) (*HoldBatchResponse, error)
@@ -1065,8 +1084,8 @@ type OperationsServer interface {
 	// History lists the last grants of a lock, as far as the member that answers remembers them.
 	History(context.Context, *HistoryRequest) (*HistoryResponse, error)
 	// Watch sends the present state of the locks with a prefix, and then all their events in the order of the log. Any
-	// member serves it. After any error but INVALID_ARGUMENT and UNIMPLEMENTED, and after 10 seconds without a message,
-	// go on at the next member with the cursor of the last event. Over HTTP it is GET /v2/watch, as server-sent events.
+	// member serves it. After any error but INVALID_ARGUMENT, and after 10 seconds without a message, go on at the next
+	// member with the cursor of the last event. Over HTTP it is GET /v2/watch, as server-sent events.
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
 	// WhoAmI tells the caller its identity, and its rights by the access rules of the member that answers. It needs no
 	// right, and no leader.
@@ -1089,6 +1108,9 @@ type UnimplementedOperationsServer struct{}
 
 func (UnimplementedOperationsServer) Init(context.Context, *InitRequest) (*InitResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Init not implemented")
+}
+func (UnimplementedOperationsServer) DetachSession(context.Context, *DetachSessionRequest) (*Result, error) {
+	return nil, status.Error(codes.Unimplemented, "method DetachSession not implemented")
 }
 func (UnimplementedOperationsServer) HoldBatch(context.Context, *HoldBatchRequest) (*HoldBatchResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method HoldBatch not implemented")
@@ -1149,6 +1171,24 @@ func _Operations_Init_Handler(srv interface{}, ctx context.Context, dec func(int
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(OperationsServer).Init(ctx, req.(*InitRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Operations_DetachSession_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DetachSessionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(OperationsServer).DetachSession(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Operations_DetachSession_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(OperationsServer).DetachSession(ctx, req.(*DetachSessionRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1300,6 +1340,10 @@ var Operations_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Init",
 			Handler:    _Operations_Init_Handler,
+		},
+		{
+			MethodName: "DetachSession",
+			Handler:    _Operations_DetachSession_Handler,
 		},
 		{
 			MethodName: "HoldBatch",

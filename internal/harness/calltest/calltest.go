@@ -33,6 +33,7 @@ func Exchanges() []Exchange {
 	exchanges := []Exchange{
 		{lockfsm.Open{}, lockfsm.Result{}},
 		{lockfsm.Close{}, lockfsm.Result{}},
+		{lockfsm.Detach{}, lockfsm.Result{}},
 		{lockfsm.Acquire{}, lockfsm.Result{}},
 		{lockfsm.Release{}, lockfsm.Result{}},
 		{lockfsm.Cancel{}, lockfsm.Result{}},

@@ -53,6 +53,8 @@ func SessionIn(command lockfsm.Command) (lockfsm.SessionID, bool) {
 		return 0, true
 	case lockfsm.Close:
 		return c.Session, true
+	case lockfsm.Detach:
+		return c.Session, true
 	case lockfsm.Acquire:
 		return c.Session, true
 	case lockfsm.Release:

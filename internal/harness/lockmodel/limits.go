@@ -20,6 +20,9 @@ func validate(command lockfsm.Command) (refusal answer, invalid bool) {
 	case lockfsm.Open:
 		check(within(c.TTL, lockfsm.MinTTL, lockfsm.MaxTTL), lockfsm.InvalidTTL)
 		check(isText(c.Owner, 0, lockfsm.MaxOwner), lockfsm.InvalidOwner)
+	case lockfsm.Detach:
+		check(c.Session != 0, lockfsm.UnknownSession)
+		check(within(c.TTL, lockfsm.MinTTL, lockfsm.MaxTTL), lockfsm.InvalidTTL)
 	case lockfsm.Acquire:
 		refusal = answerWith(0, c.Session, c.Name)
 		check(isText(c.Name, 1, lockfsm.MaxName), lockfsm.InvalidName)

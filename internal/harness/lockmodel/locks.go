@@ -39,7 +39,13 @@ func (m *Model) release(c lockfsm.Release) answer {
 			return known
 		}
 	}
-	status := m.releaseToken(c)
+	h, status := m.findLiveGrant(c.Name, c.Token, c.Place)
+	if h != nil {
+		defer m.closeIfSpent(h.Session)
+		status = m.releaseGrant(c, h)
+	} else if status == lockfsm.StaleToken {
+		m.observer.Reached(StaleReleaseRefused)
+	}
 	switch status {
 	case lockfsm.Denied:
 		return denied
@@ -49,13 +55,8 @@ func (m *Model) release(c lockfsm.Release) answer {
 	return m.storeAnswer(c.Request, command, answerWith(status, c.Session, c.Name))
 }
 
-func (m *Model) releaseToken(c lockfsm.Release) lockfsm.Status {
-	switch h, status := m.findLiveGrant(c.Name, c.Token, c.Place); {
-	case h == nil:
-		if status == lockfsm.StaleToken {
-			m.observer.Reached(StaleReleaseRefused)
-		}
-		return status
+func (m *Model) releaseGrant(c lockfsm.Release, h *Holder) lockfsm.Status {
+	switch {
 	case c.Session != 0 && h.Session == 0:
 		return lockfsm.StaleToken // a kept lock was given back already
 	case c.Session != 0 && h.Revocation != nil && c.Session != h.Session:

@@ -49,6 +49,8 @@ const (
 	TooManyNotices                // a renewal is answered with NotRenewed
 	StrangerDenied                // a command names another identity's session or lock
 	ObjectionWaived               // a command is executed in spite of an objection
+	DetachRefused                 // a Detach comes after the session has lost its lock
+	GrabReleased                  // a Release ends a detached session
 	Situations                    // the number of situations
 )
 

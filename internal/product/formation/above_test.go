@@ -86,7 +86,7 @@ func TestEachFoundingHasAnEpochOfItsOwn(t *testing.T) {
 	seen := map[raft.Index]bool{}
 	for incarnation := range uint64(100) {
 		m := raft.Membership{Members: []raft.Member{{ID: 1, Incarnation: incarnation + 1}}}
-		first := foundAbove(m, highest).FirstSnapshot().Index
+		first := foundAbove(ClusterOf(m), m, highest).FirstSnapshot().Index
 		require.Greater(t, first, raft.Index(highest))
 		require.Less(t, first, raft.Index(1<<63-1<<52), "there is room to count within a BIGINT")
 		seen[first] = true

@@ -4,7 +4,7 @@
 // While the directory is empty, it decides from these hellos what to write into it:
 //
 //   - Initial members promise each other to bootstrap a cluster, and then do so (founding.go). They agree on its first
-//     token (above.go) and on the first index of its log (random_start.go).
+//     token (above.go), the first index of its log (random_start.go) and its first version (floor.go).
 //   - With Config.AwaitInit they begin only when an operator says so (init.go).
 //   - Any other node joins when a cluster counts its directory as a member. With Config.AutoJoin it asks for that by
 //     itself (auto_join.go).

@@ -30,7 +30,7 @@ func TestAFreshSnapshotIsTheSameInEveryRelease(t *testing.T) {
 func TestARecoveredClusterKeepsTheVersion(t *testing.T) {
 	const epoch = 1<<53 + 7
 	for version := lockfsm.Oldest; version <= lockfsm.Newest; version++ {
-		first := RecoveredSnapshot(epoch, version, lockfsm.Settings{})
+		first := RecoveredSnapshot(epoch, version, lockfsm.Settings{}, 0)
 		machine, err := lockfsm.Restore(first.Data)
 		require.NoError(t, err)
 		require.Equal(t, version, machine.Version())

@@ -181,7 +181,7 @@ func (f *Formation) decide(c Target) {
 
 // ClusterOf is the ID of the cluster that these members found. It is a hash of their numbers and incarnations. So each
 // member finds the same ID by itself, and a cluster of other directories has another one. A cluster that is
-// bootstrapped above a token adds its epoch (above.go), and one with a random start has another hash (random_start.go).
+// bootstrapped above a token adds its epoch (above.go), and other kinds have other hashes (random_start.go, floor.go).
 func ClusterOf(m raft.Membership) (cluster wal.ClusterID) {
 	sum := sha256.Sum256(raft.AppendMembership([]byte("lockd cluster "), m))
 	copy(cluster[:], sum[:])

@@ -97,6 +97,7 @@ func (j *Judge) BeginLog(index raft.Index, epoch lockfsm.Epoch, machine *lockfsm
 		proposals: map[proposalID]proposalTime{}, sessions: map[lockfsm.SessionID]sessionLog{}, grants: map[GrantID]grant{},
 		revoked: map[GrantID]*revocation{}, pastGrants: map[string][]pastGrant{}, first: machine.Snapshot(),
 	}
+	j.model.Last = machine.Last() // a recovery may have raised it
 	j.states = []*machineState{{}, j.state(lockfsm.Applied{})}
 }
 

@@ -132,4 +132,6 @@ var modelProbes = [lockmodel.Situations]probe.Probe{
 	lockmodel.TooManyNotices:      probe.RenewalRefused,
 	lockmodel.StrangerDenied:      probe.StrangerDenied,
 	lockmodel.ObjectionWaived:     probe.ObjectionWaived,
+	lockmodel.DetachRefused:       probe.DetachRefused,
+	lockmodel.GrabReleased:        probe.GrabReleased,
 }

@@ -1,0 +1,104 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/wire"
+	"lockd/wire/lockdv1"
+)
+
+// If a grab waited in a session with its own TTL, a process that died in the queue could be granted the lock, and block
+// it for that long. So it waits in a short session, which gets the grab's TTL by a Detach once the grant is known.
+
+// newGrabSession opens a session that Orphan detaches for ttl. Below cluster version 12 there is no Detach, and the
+// session has that TTL from the start.
+func (c *Client) newGrabSession(ctx context.Context, ttl time.Duration) (*Session, error) {
+	if err := refuseTTL(ttl); err != nil {
+		return nil, err
+	}
+	s, err := c.NewSession(ctx, min(ttl, DefaultTTL))
+	if err != nil {
+		return nil, err
+	}
+	detaches, err := c.hasDetach(ctx)
+	if detaches {
+		s.grabTTL = ttl
+		return s, nil
+	}
+	if s.closeUnused(ctx); err != nil {
+		return nil, err
+	}
+	return c.NewSession(ctx, ttl)
+}
+
+// hasDetach asks the leader to detach no session, unless an earlier answer has shown that it knows the call. The
+// version that a member tells of itself would not do: it is outdated until the member has applied its log.
+func (c *Client) hasDetach(ctx context.Context) (bool, error) {
+	if c.detaches.Load() {
+		return true, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.serverTimeout())
+	defer cancel()
+	u := c.newCall(opening, "", &lockdv1.DetachSessionRequest{})
+	u.try = unsupportedIfUnknown(u.try)
+	switch _, err := u.run(ctx); {
+	case errors.Is(err, ErrLost):
+		c.detaches.Store(true)
+		return true, nil
+	case errors.Is(err, errors.ErrUnsupported):
+		return false, nil
+	default:
+		return false, err
+	}
+}
+
+// unsupportedIfUnknown ends a call at the first member that is too old to know its method.
+func unsupportedIfUnknown(invoke try) try {
+	return func(ctx context.Context, l *link) (server.Answer, wire.Address, bool, error) {
+		answer, leader, sent, err := invoke(ctx, l)
+		if status.Code(err) == codes.Unimplemented {
+			return lockfsm.Result{Status: lockfsm.Unsupported}, leader, sent, nil
+		}
+		return answer, leader, sent, err
+	}
+}
+
+// renewLast sends the last request of a session that is being orphaned.
+func (s *Session) renewLast(ctx context.Context) error {
+	c := s.client
+	if s.grabTTL == 0 {
+		return c.Renew(ctx, s.ID())
+	}
+	_, err := c.askOperations(ctx, "detach", fmt.Sprint(s.ID()), &lockdv1.DetachSessionRequest{Session: s.ID(), Ttl: durationpb.New(s.grabTTL)})
+	refusal, refused := errors.AsType[*RefusedError](err)
+	switch {
+	case refused && refusal.Status == lockfsm.Unsupported: // an older cluster has taken the place of the one that was asked
+		c.detaches.Store(false)
+	case refused && refusal.Status == lockfsm.StaleToken:
+		return cmp.Or(c.Renew(ctx, s.ID()), ErrReleasedByOthers) // the renewal tells of a revocation
+	}
+	return err
+}
+
+// awaitRegrab reports whether a grab that has failed with err should begin again: its short session has expired in an
+// outage or a pause that the grab's own TTL outlasts. The servers may still have that session, and the next attempt
+// would find the lock busy with it. So awaitRegrab returns true only once they have ended it.
+func (s *Session) awaitRegrab(ctx context.Context, err error) bool {
+	if s.grabTTL <= DefaultTTL || !errors.Is(err, ErrLost) || errors.Is(err, ErrRevoked) || s.Err() != ErrLost {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.grabTTL-DefaultTTL)
+	defer cancel()
+	_, err = s.client.ask(ctx, "close", fmt.Sprint(s.ID()), &lockdv1.CloseSessionRequest{Session: s.ID()})
+	return err == nil || errors.Is(err, ErrLost)
+}
