@@ -94,6 +94,8 @@ func (e *erratic) drawRequest() server.Request {
 			return e.drawBatch(hold)
 		}
 		return hold
+	case kind < 38 && e.forms.oneIn(2):
+		return lockfsm.Detach{Session: session, TTL: erraticTTL}
 	case kind < 38:
 		return lockfsm.Renew{Sessions: []lockfsm.SessionID{session}}
 	}

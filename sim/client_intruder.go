@@ -88,6 +88,7 @@ func (i *intruder) drawRequest(victim lockmodel.Holder) server.Request {
 	return draw.Pick[server.Request](d,
 		lockfsm.Close{Session: session, Forced: d.Chance(draw.Million / 2)},
 		lockfsm.Renew{Sessions: []lockfsm.SessionID{session}},
+		lockfsm.Detach{Session: session, TTL: lockfsm.MaxTTL},
 		lockfsm.Acquire{Request: numbered, Name: intruderLock},
 		lockfsm.Cancel{Request: lockfsm.Request{Session: session}, Target: 1 + numbered.Sequence},
 		lockfsm.Release{Request: numbered, Name: draw.Pick(d, victim.Name, intruderLock), Token: victim.Token, Place: victim.Place},

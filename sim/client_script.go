@@ -13,18 +13,21 @@ import (
 
 // script is a client without a library, such as a shell script with curl. Its calls have no sequence numbers, and go to
 // any member, which relays them. For each lock it opens a session that it never renews, waits for the lock or hangs up,
-// releases it, and closes the session. It makes no more calls after the healing.
+// releases it, and closes the session. It grabs some locks instead (client_grab.go). It makes no more calls after the
+// healing.
 type script struct {
-	world   *world
-	number  int
-	draws   draw.Draws
-	forms   forms
-	session lockfsm.SessionID
+	world     *world
+	number    int
+	draws     draw.Draws
+	forms     forms
+	grabDraws draw.Draws
+	session   lockfsm.SessionID
 }
 
 func (w *world) startScripts() {
 	for number := range w.knobs.scripts {
 		s := &script{world: w, number: number, draws: draw.New(w.config.Seed, "scripts", number), forms: w.newForms("scripts", number)}
+		s.grabDraws = draw.New(w.config.Seed, "grabs", number)
 		s.rest()
 	}
 }
@@ -93,6 +96,10 @@ func (s *script) acquired(acquire lockfsm.Acquire, answer server.Answer, operati
 		*o = held.AddTo(*o)
 		w.hit(probe.GrantedWithoutNumber)
 		w.scriptServed = w.scriptServed || !w.Healed()
+		if s.forms.vary && s.grabDraws.Chance(draw.Million/3) {
+			s.grab(held)
+			return
+		}
 		hold := draw.Pick(s.draws, w.knobs.hold, w.knobs.hold, 300*millisecond)
 		w.after(s.draws.Exponential(hold), func() { s.release(held) })
 	case lockfsm.Canceled: // the wait could not be resumed, and the relay begins it anew

@@ -31,6 +31,7 @@ type member struct {
 	staysBroken  bool          // after the healing
 	sentThrough  raft.Index    // where the last Append for it has ended
 	starvedUntil time.Duration // a trap also takes the entries that are already on their way to it
+	wallClock    *wallClock    // nil: it is not told the time of day
 	program
 
 	// Of the present process. A member that is down has a nil server.
@@ -92,6 +93,7 @@ func (m *member) Exited() {
 
 // Input steps the server.
 func (m *member) Input(input any) {
+	m.tellFirstTimeOfDay()
 	m.world.judge.BeforeInput(m, input)
 	m.knowsDeadline = false
 	if m.world.Log() != nil {

@@ -30,9 +30,12 @@ const (
 	Recovery   Oracle = "recovery"   // after any crash a member can read its own disk
 	// Scrubbing checks that a scrub (a member's scan of its own disk) finds each corrupted file that it reads, and that
 	// the file is replaced.
-	Scrubbing   Oracle = "scrub"
-	Assertion   Oracle = "assertion"        // the invariants that the product itself asserts hold
-	Tokens      Oracle = "token-order"      // tokens rise over all grants, in the log and as clients see them
+	Scrubbing Oracle = "scrub"
+	Assertion Oracle = "assertion"   // the invariants that the product itself asserts hold
+	Tokens    Oracle = "token-order" // tokens rise over all grants, in the log and as clients see them
+	// TokenFloor checks that each token lies above the floor that the leader's wall clock had set when the leader was
+	// elected, and a minute before the grant. Tokens then also rise in a cluster that has forgotten grants.
+	TokenFloor  Oracle = "token-floor"
 	Exclusion   Oracle = "mutual-exclusion" // no lock is granted before its previous grant has ended
 	FirstCome   Oracle = "first-come"       // the waiter that has waited longest is served first
 	DeadSession Oracle = "dead-session"     // nothing is granted to a session that has ended
@@ -48,6 +51,9 @@ const (
 	// Revocation checks that a revoked lock passes on only when its holder no longer believes that it holds the lock,
 	// and that no maximum time ends early.
 	Revocation Oracle = "revocation"
+	// Grabbing checks that a grabbed lock stays taken for its TTL even if it is revoked, and that its release leaves no
+	// session.
+	Grabbing Oracle = "grab"
 	// Ownership checks that, once access rules are required, no identity uses or changes a session or a lock without
 	// the right to do so.
 	Ownership    Oracle = "ownership"

@@ -103,6 +103,8 @@ func (j *Judge) wrongResult(m *process, c *call, result lockfsm.Result) string {
 	switch {
 	case result.Status == lockfsm.SharedToken:
 		return "clients don't know that status"
+	case result.Status == lockfsm.Unsupported:
+		return j.wrongUnsupported(m, c)
 	case result.Revision != 0:
 		return j.wrongDecision(m, result)
 	}

@@ -26,7 +26,7 @@ type Case struct {
 
 // Calibrate tests the oracles on the cases of this package and on further ones, and returns the first mistake.
 func Calibrate(further ...Case) error {
-	for _, c := range slices.Concat(logCases(), eventCases(), ownershipCases(), shapeCases(), further) {
+	for _, c := range slices.Concat(logCases(), eventCases(), ownershipCases(), shapeCases(), floorAndGrabCases(), further) {
 		if fired := Fires(c.Do); fired != c.Oracle {
 			return fmt.Errorf("calibration: %s: %q should fire, and %q does", c.What, c.Oracle, fired)
 		}

@@ -24,7 +24,7 @@ func (j *Judge) fewElections() time.Duration { return 5 * j.longestElection }
 // checkCallsWait checks that each unanswered call has a reason to wait until the member's next Timeout.
 func (j *Judge) checkCallsWait(m *process) {
 	for _, c := range m.calls {
-		if m.idle && c.idleAt == 0 {
+		if m.idle && (c.idleAt == 0 || m.awaitsVersion(c)) { // its own waits begin when the version is in force
 			c.idleAt = m.Now()
 		}
 	}
@@ -87,6 +87,9 @@ func (j *Judge) commandWaitsUntil(m *process, c *call) time.Duration {
 	if !m.idle || m.server.Machine().Revision() != j.model.Revision || !j.calmSince(m, c) || m.Status().Transfer != 0 {
 		return never
 	}
+	if m.awaitsVersion(c) {
+		return max(m.electedAt+j.fewElections(), c.at.own)
+	}
 	switch r := c.Request.(type) {
 	case lockfsm.Acquire:
 		return c.dueUnless(j.queues(r, c.place), m.Now())
@@ -101,6 +104,9 @@ func (j *Judge) commandWaitsUntil(m *process, c *call) time.Duration {
 	}
 	return c.idleAt
 }
+
+// awaitsVersion reports whether a call needs a later version than the member has in force.
+func (m *process) awaitsVersion(c *call) bool { return m.server.Machine().Version() < c.traits.Since }
 
 // longestPoll returns how long a call of tickets may wait for a lock: its clients give up after half of their TTL.
 func (j *Judge) longestPoll(c *call) time.Duration {
@@ -167,6 +173,9 @@ func (j *Judge) checkAnswerTime(m *process, c *call, answer server.Answer) {
 // checkCallTime checks in true time how long a call has been in flight.
 func (j *Judge) checkCallTime(m *process, c *call) {
 	took, bound := j.env.Now()-c.at.world, j.callTime(c.Request, c.lag)+j.Monitor.Slowest(promptly)
+	if j.stateAt(c.committed).version < c.traits.Since {
+		bound += j.Monitor.Slowest(j.fewElections()) // it may wait for its version
+	}
 	if took <= bound || m.leader == 0 {
 		return
 	}

@@ -30,8 +30,10 @@ type committed struct {
 	sessions   map[lockfsm.SessionID]sessionLog // all that were ever opened
 	grants     map[GrantID]grant                // all that were ever made
 	revoked    map[GrantID]*revocation
-	occupancy  occupancy              // only in runs with shapes
-	pastGrants map[string][]pastGrant // by lock, the oldest first; only in runs with watchers
+	grabs      map[GrantID]*Grab
+	floors     map[proposalID]time.Duration // see promiseFloor
+	occupancy  occupancy                    // only in runs with shapes
+	pastGrants map[string][]pastGrant       // by lock, the oldest first; only in runs with watchers
 
 	erraticHas  lockfsm.Quota
 	tendedAt    time.Duration // the cluster time of the last entry that a leader has proposed because time had passed
@@ -96,6 +98,7 @@ func (j *Judge) BeginLog(index raft.Index, epoch lockfsm.Epoch, machine *lockfsm
 		model: lockmodel.New(epoch, machine.Version(), machine.Settings(), modelEvents{j}), replica: machine, base: index - 1,
 		proposals: map[proposalID]proposalTime{}, sessions: map[lockfsm.SessionID]sessionLog{}, grants: map[GrantID]grant{},
 		revoked: map[GrantID]*revocation{}, pastGrants: map[string][]pastGrant{}, first: machine.Snapshot(),
+		grabs: map[GrantID]*Grab{}, floors: map[proposalID]time.Duration{},
 	}
 	j.model.Last = machine.Last() // a recovery may have raised it
 	j.states = []*machineState{{}, j.state(lockfsm.Applied{})}
@@ -117,6 +120,7 @@ func (j *Judge) Committed(e *raft.Entry) {
 	state := j.apply(e, j.proposals[id])
 	j.env.Log().Resume(cause)
 	delete(j.proposals, id)
+	delete(j.floors, id)
 	if state.digest == before.digest {
 		j.fail(StateMachine, "the digest does not cover entry %d, so members that differ there would not notice", e.Index)
 	}
@@ -142,9 +146,10 @@ func (j *Judge) apply(e *raft.Entry, proposed proposalTime) *machineState {
 		state.command = e.Data
 		return state
 	}
-	expected := j.model.Apply(uint64(e.Index), e.Time, nil)
+	expected, last := j.model.Apply(uint64(e.Index), e.Time, nil), j.replica.Last()
 	j.replica.Advance(uint64(e.Index), e.Time, &j.applied)
 	j.config.Observer.Reported(j.replica, nil, &j.applied)
+	j.checkFloor(e, last)
 	j.checkApplied(expected, nil)
 	return j.state(expected)
 }
@@ -159,11 +164,12 @@ func (j *Judge) applyCommand(e *raft.Entry) lockfsm.Applied {
 		j.fail(InForce, "entry %d is written in version %d, and version %d is in force", e.Index, written, j.model.Version)
 	}
 	command, _, _ := lockfsm.Unwrap(logged)
-	step, bytesBefore := j.model.Step(command), j.replica.Bytes()
+	step, bytesBefore, last := j.model.Step(command), j.replica.Bytes(), j.replica.Last()
 	if err := j.replica.Apply(uint64(e.Index), e.Time, e.Data, &j.applied); err != nil {
 		j.fail(ExactlyOnce, "entry %d can't be applied: %v", e.Index, err)
 	}
 	j.config.Observer.Reported(j.replica, command, &j.applied)
+	j.checkFloor(e, last)
 	j.checkOwnership(logged)
 	if j.applied.Result.Status != lockfsm.Denied {
 		j.checkTicketEnd(command)
@@ -194,6 +200,7 @@ func (j *Judge) checkApplied(expected lockfsm.Applied, command lockfsm.Command) 
 	next, due := j.replica.NextEnd()
 	j.checkOccupancy(j.applied.Events, due && next <= j.replica.Time())
 	j.checkRevocations(j.applied.Events)
+	j.checkGrabs(j.applied.Events)
 	j.compare(expected, command)
 }
 

@@ -104,7 +104,7 @@ func (j *Judge) CheckIntrusion(request server.Request, answer server.Answer) {
 	futile := true
 	switch a := answer.(type) {
 	case lockfsm.Result:
-		unknown := []lockfsm.Status{lockfsm.UnknownSession, lockfsm.StaleToken, lockfsm.FutureToken, lockfsm.WrongName}
+		unknown := []lockfsm.Status{lockfsm.UnknownSession, lockfsm.StaleToken, lockfsm.FutureToken, lockfsm.WrongName, lockfsm.Unsupported}
 		futile = slices.Contains(unknown, a.Status) && a.Current == 0 && !a.HeldKnown
 	case server.Holding:
 		queued := a.State == server.HoldWaiting && a.Next == 0

@@ -1,0 +1,51 @@
+package sim
+
+import (
+	"time"
+
+	"lockd/linearizability"
+	"lockd/lockfsm"
+	"lockd/server"
+	"lockd/sim/draw"
+	"lockd/sim/internal/oracle"
+)
+
+// A script may grab the lock that it was granted, by the rules of docs/reference/clients.md: it detaches its session,
+// and closes the session if that fails or if it gives up. Another process then releases the lock by its token, or
+// nobody does.
+
+func (s *script) grab(held oracle.Claim) {
+	w, d := s.world, s.grabDraws
+	detach := lockfsm.Detach{Session: s.session, TTL: d.Between(second, 6*second)}
+	grab := w.judge.Detaches(held, detach)
+	o := linearizability.Operation{Kind: linearizability.Renew, Session: uint64(s.session)}
+	r := s.call(detach, o, func(answer server.Answer, operation int) {
+		if result, _ := answer.(lockfsm.Result); result.Status != lockfsm.OK {
+			s.close()
+			return
+		}
+		w.Tell("script %d has grabbed lock %s for %v", s.number+1, held.Name, detach.TTL)
+		w.recordReturn(operation, linearizability.Done)
+		w.judge.Detached(grab)
+		hold := d.Exponential(draw.Pick[time.Duration](d, w.knobs.hold, w.knobs.hold, 300*millisecond, 5*second))
+		w.after(hold, func() { s.releaseGrab(grab) })
+	})
+	w.after(d.Exponential(draw.Pick(d, w.knobs.SyncTime+w.knobs.MeanDelay, 10*second, 10*second)), func() {
+		if !r.over {
+			w.Tell("script %d gives up its grab of lock %s", s.number+1, held.Name)
+			r.hangUp()
+			s.close()
+		}
+	})
+}
+
+func (s *script) releaseGrab(grab *oracle.Grab) {
+	o := grab.AddTo(linearizability.Operation{Kind: linearizability.Release})
+	s.call(lockfsm.Release{Name: grab.Name, Token: grab.Token, Place: grab.PlaceInCalls()}, o, func(answer server.Answer, operation int) {
+		if result, _ := answer.(lockfsm.Result); result.Status == lockfsm.OK {
+			s.world.recordReturn(operation, linearizability.Done)
+			s.world.judge.GrabReleased(grab)
+		}
+		s.rest()
+	})
+}

@@ -1,0 +1,58 @@
+package oracle
+
+import (
+	"time"
+
+	"lockd/lockfsm"
+)
+
+// floorAndGrabCases are the cases for the oracles of the tokens' floor and of grabs.
+func floorAndGrabCases() []Case {
+	return []Case{
+		{"a token lies above the leader's wall clock", "", grantsAfterStamp(time.Hour, time.Hour)},
+		{"it lies below", TokenFloor, grantsAfterStamp(time.Hour-time.Millisecond, time.Hour)},
+		{"a grab expires when its TTL is over on the fastest clock", "", expiresGrab(4 * time.Second)},
+		{"it expires before", Grabbing, expiresGrab(4*time.Second - time.Millisecond)},
+		{"the release of a grab ends its session", "", releasesGrab(lockfsm.Detach{Session: 2, TTL: time.Hour})},
+		{"it leaves the session", Grabbing, releasesGrab(lockfsm.Clock{})},
+	}
+}
+
+// grantsAfterStamp returns a case in which a lock is granted after a Stamp, by a leader that has promised a floor. Both
+// times count from 2020.
+func grantsAfterStamp(stamped, promised time.Duration) func() {
+	return func() {
+		j := judgeOfWaiters()
+		j.floors[proposalID{10, 2}] = floorBegins + promised
+		for i, command := range []lockfsm.Command{
+			lockfsm.Upgrade{To: lockfsm.Newest},
+			lockfsm.Stamp{At: lockfsm.UnixTime((floorBegins + stamped).Milliseconds())},
+			lockfsm.Acquire{Request: lockfsm.Request{Session: 2}, Name: "b"},
+		} {
+			j.apply(entry(8+i, 0, command), proposalTime{})
+		}
+	}
+}
+
+// expiresGrab returns a case in which a lock was grabbed at true time zero for five seconds, on clocks that may be a
+// quarter fast.
+func expiresGrab(at time.Duration) func() {
+	return func() {
+		j := judgeOfWaiters()
+		j.Detached(j.Detaches(Claim{Name: "a", Token: 1}, lockfsm.Detach{Session: 2, TTL: 5 * time.Second}))
+		j.env.Skip(at)
+		j.checkGrabs([]lockfsm.Event{{Kind: lockfsm.EventEnded, Cause: lockfsm.CauseExpired, Name: "a", Token: 1}})
+	}
+}
+
+// releasesGrab returns a case in which a grab is released, for which the log has the command logged.
+func releasesGrab(logged lockfsm.Command) func() {
+	return func() {
+		j := judgeOfWaiters()
+		grab := j.Detaches(Claim{Name: "a", Token: 1}, lockfsm.Detach{Session: 2, TTL: time.Hour})
+		for i, command := range []lockfsm.Command{lockfsm.Upgrade{To: lockfsm.Newest}, logged, lockfsm.Release{Name: "a", Token: 1}} {
+			j.apply(entry(8+i, 0, command), proposalTime{})
+		}
+		j.GrabReleased(grab)
+	}
+}
