@@ -2,6 +2,8 @@ package fence
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -25,19 +27,26 @@ var (
 // exchange is the input and output of an admitted request, which a higher token interrupts.
 type exchange struct {
 	w        http.ResponseWriter
+	ctx      context.Context
 	body     io.ReadCloser
 	upgrades bool // the handler may take over the connection, as for a WebSocket
 
-	mu      sync.Mutex
-	reading bool  // the body has not ended, or had not when the request became stale
-	unread  int64 // bytes of the body; negative if its length is unknown
-	stale   bool
-	aborted bool
+	mu           sync.Mutex
+	original     *http.Request
+	guarded      http.Request // the handler's copy
+	reading      bool         // the handler has not seen the end of the body, or had not when the request became stale
+	waiting      bool         // the handler is in Read or Close
+	unread       int64        // bytes of the body; negative if its length is unknown
+	stale        bool
+	aborted      bool
+	readDeadline bool // one has been set
 }
 
 func newExchange(w http.ResponseWriter, r *http.Request) *exchange {
-	hasBody := r.Body != nil && r.Body != http.NoBody
-	return &exchange{w: w, body: r.Body, upgrades: mayUpgrade(r), reading: hasBody, unread: cmp.Or(r.ContentLength, -1)}
+	return &exchange{
+		w: w, ctx: r.Context(), body: r.Body, upgrades: mayUpgrade(r), original: r,
+		reading: r.Body != nil && r.Body != http.NoBody, unread: cmp.Or(r.ContentLength, -1),
+	}
 }
 
 // mayUpgrade ignores the upgrades that Java's clients and curl offer with ordinary requests, and that Go never accepts.
@@ -53,28 +62,34 @@ func (x *exchange) serve(next http.Handler, r *http.Request) {
 		next.ServeHTTP(x.w, r)
 		return
 	}
-	guarded := *r
-	guarded.Body = requestBody{x}
+	x.guarded = *r
+	x.guarded.Body = requestBody{x}
 	defer func() {
-		guarded.Body = x.body
-		*r = guarded
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		x.guarded.Body = x.body
+		*r = x.guarded
 	}()
-	next.ServeHTTP(x.w, &guarded)
+	next.ServeHTTP(x.w, &x.guarded)
 }
 
 func (x *exchange) interrupt() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.aborted = x.upgrades
+	x.aborted = x.upgrades || x.reading && x.waiting
+	// If middleware has returned before the handler, a deadline would hit a later request on the connection. An expired
+	// context does not prove that, and its handler may still be writing to a paused client.
+	if !x.aborted && errors.Is(x.ctx.Err(), context.Canceled) {
+		return
+	}
 	if err := x.limitWrites(); err != nil { // the reads must go on then, or a handler that gives up would answer 200
 		slog.Warn("a stale request can't be ended", "writer", fmt.Sprintf("%T", x.w), "error", err)
 		return
 	}
 	x.stale = true
-	// After the end of the body, an HTTP/1 server watches the connection with a read of its own. If that timed out, it
-	// would cancel the contexts of all later requests on the connection.
-	if x.reading || x.upgrades {
-		_ = x.setDeadline((*http.ResponseController).SetReadDeadline, longAgo)
+	// Before an HTTP/1 server sends the handler's output, it reads the rest of the body, and may block there.
+	if x.aborted || x.reading && x.ctx.Err() == nil {
+		x.readDeadline = x.setDeadline((*http.ResponseController).SetReadDeadline, x.deadline()) == nil
 	}
 }
 
@@ -83,18 +98,36 @@ func (x *exchange) interrupt() {
 func (x *exchange) finish() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.stale {
+	// The body may have ended unnoticed, as when middleware has parsed a form. An HTTP/1 server then watches the
+	// connection with a read of its own. If that times out, it cancels the contexts of this and all later requests.
+	if x.readDeadline {
+		closeAfterResponse(x.w)
+	}
+	switch err := x.ctx.Err(); {
+	case !x.stale || x.aborted:
+	case err == nil:
 		_ = x.limitWrites()
+	case errors.Is(err, context.DeadlineExceeded): // the connection may have gone on to later requests
+		_ = x.setDeadline((*http.ResponseController).SetWriteDeadline, time.Time{})
 	}
 	x.stale = false // a read that the handler has left behind must not touch the ResponseWriter any more
 }
 
-func (x *exchange) limitWrites() error {
-	deadline := time.Now().Add(responseGrace)
+// closeAfterResponse keeps an HTTP/1 server from reusing the connection. The header "Connection: close" would have no
+// effect once the handler has begun its response, but an exceeded MaxBytesReader has.
+func closeAfterResponse(w http.ResponseWriter) {
+	_, _ = http.MaxBytesReader(unwrap(w), io.NopCloser(strings.NewReader("x")), 0).Read(make([]byte, 1))
+}
+
+func (x *exchange) deadline() time.Time {
 	if x.aborted {
-		deadline = longAgo
+		return longAgo
 	}
-	return x.setDeadline((*http.ResponseController).SetWriteDeadline, deadline)
+	return time.Now().Add(responseGrace)
+}
+
+func (x *exchange) limitWrites() error {
+	return x.setDeadline((*http.ResponseController).SetWriteDeadline, x.deadline())
 }
 
 // setDeadline survives middleware that has timed out and returned before the handler. The writer of HTTP/2 panics
@@ -105,18 +138,30 @@ func (x *exchange) setDeadline(set func(*http.ResponseController, time.Time) err
 			err = http.ErrHandlerTimeout
 		}
 	}()
-	return set(controller(x.w), deadline)
+	return set(http.NewResponseController(unwrap(x.w)), deadline)
 }
 
-// checkRead notes a read of n bytes, and returns errInterrupted if the body had not ended when the request became
-// stale. The client then gets no response. Otherwise a handler that just returns after a failed read would answer 200.
-func (x *exchange) checkRead(n int, ended bool) error {
+// beginRead reports whether the handler may wait for the body.
+func (x *exchange) beginRead() bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	x.waiting = !x.stale || !x.reading
+	return x.waiting
+}
+
+// endRead notes a read of n bytes, and returns errInterrupted if the body had not ended when the request became stale.
+// The client then gets no response. Otherwise a handler that just returns after a failed read would answer 200.
+func (x *exchange) endRead(n int, ended bool) error {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.waiting = false
 	if x.stale && x.reading {
 		x.aborted = true
 		_ = x.limitWrites()
 		return errInterrupted
+	}
+	if ended && x.original.Trailer != nil && x.guarded.Trailer == nil { // undeclared trailers arrive in a new map
+		x.guarded.Trailer = x.original.Trailer
 	}
 	x.unread -= int64(n)
 	x.reading = x.reading && !ended && x.unread != 0 // a decoder may never read as far as io.EOF
@@ -126,40 +171,38 @@ func (x *exchange) checkRead(n int, ended bool) error {
 type requestBody struct{ x *exchange }
 
 func (b requestBody) Read(p []byte) (int, error) {
-	if err := b.x.checkRead(0, false); err != nil {
-		return 0, err
+	if !b.x.beginRead() {
+		return 0, cmp.Or(b.x.endRead(0, false), errInterrupted)
 	}
 	n, err := b.x.body.Read(p)
-	return n, cmp.Or(b.x.checkRead(n, err != nil), err)
+	return n, cmp.Or(b.x.endRead(n, err != nil), err)
 }
 
-// Close can block as Read does, because the server reads the rest of the body. If it succeeds, it aborts nothing: a
-// deferred Close comes after the handler's change, whose response must arrive.
+// Close can block as Read does, because the server reads the rest of the body. In a stale request it leaves that to the
+// server, and aborts nothing: a deferred Close comes after the handler's change, whose response must arrive.
 func (b requestBody) Close() error {
-	if err := b.x.body.Close(); err != nil {
-		return cmp.Or(b.x.checkRead(0, true), err)
+	if !b.x.beginRead() {
+		return nil
 	}
-	b.x.mu.Lock()
-	defer b.x.mu.Unlock()
-	b.x.reading = false
-	return nil
+	err := b.x.body.Close()
+	return cmp.Or(b.x.endRead(0, true), err)
 }
 
-// controller is like http.NewResponseController, but also sees through middleware that embeds the ResponseWriter
-// without an Unwrap method, as most hand-written middleware does.
-func controller(w http.ResponseWriter) *http.ResponseController {
+// unwrap returns the server's ResponseWriter. Unlike http.ResponseController, it also sees through middleware that
+// embeds the ResponseWriter without an Unwrap method, as most hand-written middleware does.
+func unwrap(w http.ResponseWriter) http.ResponseWriter {
 	switch w := w.(type) {
 	case interface{ SetReadDeadline(time.Time) error }:
 	case interface{ Unwrap() http.ResponseWriter }:
-		return controller(w.Unwrap())
+		return unwrap(w.Unwrap())
 	default:
 		if wrapper := reflect.Indirect(reflect.ValueOf(w)); wrapper.Kind() == reflect.Struct {
 			if field := wrapper.FieldByName("ResponseWriter"); field.IsValid() {
 				if inner, is := field.Interface().(http.ResponseWriter); is {
-					return controller(inner)
+					return unwrap(inner)
 				}
 			}
 		}
 	}
-	return http.NewResponseController(w)
+	return w
 }

@@ -1,8 +1,10 @@
 package fence
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -62,7 +64,10 @@ func startSite(t *testing.T, http2 bool, handler http.HandlerFunc) *site {
 	protocols.SetUnencryptedHTTP2(http2)
 	listener, server := make(pipes), &http.Server{Handler: handler, Protocols: &protocols}
 	go server.Serve(listener)
-	t.Cleanup(func() { server.Close() })
+	t.Cleanup(func() {
+		server.Close()
+		<-time.After(time.Second) // the server lingers on a connection that it won't reuse
+	})
 	s := &site{t: t}
 	dial := func(context.Context, string, string) (net.Conn, error) {
 		s.dials.Add(1)
@@ -257,4 +262,186 @@ func TestMiddlewareSeesWhatTheHandlerHasAddedToTheRequest(t *testing.T) {
 		}).send("34", strings.NewReader("whole"))
 		require.Equal(t, "PUT /a", pattern)
 	})
+}
+
+// converse sends raw text on a new HTTP/1 connection, so that the test decides when each part of a request arrives.
+func (s *site) converse(text string) (conn net.Conn, responses *bufio.Reader) {
+	conn, err := s.client.Transport.(*http.Transport).DialContext(s.t.Context(), "", "")
+	require.NoError(s.t, err)
+	s.t.Cleanup(func() { conn.Close() })
+	_, err = io.WriteString(conn, text)
+	require.NoError(s.t, err)
+	synctest.Wait()
+	return conn, bufio.NewReader(conn)
+}
+
+// nextStatus returns the status of the next response, or 0 if there is none.
+func nextStatus(responses *bufio.Reader) int {
+	response, err := http.ReadResponse(responses, nil)
+	if err != nil {
+		return 0
+	}
+	return response.StatusCode
+}
+
+const (
+	firstChunk = "PUT /a HTTP/1.1\r\nHost: a\r\nFencing-Token: 34\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n"
+	lastChunk  = "0\r\n\r\n"
+)
+
+func TestABodyThatEndsUnnoticedBreaksNoLaterRequest(t *testing.T) {
+	for _, c := range []struct {
+		flushes bool // otherwise middleware parses the form
+		work    time.Duration
+		status  int
+	}{
+		{false, responseGrace / 2, http.StatusOK},
+		{false, time.Minute, 0}, // its context is cancelled, and a handler that gives up must not answer 200
+		{true, responseGrace / 2, http.StatusNoContent},
+		{true, time.Minute, http.StatusNoContent},
+	} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				guard := New()
+				guarded := guard.Handler(byPath, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					if c.flushes {
+						w.WriteHeader(http.StatusNoContent)
+						w.(http.Flusher).Flush()
+					}
+					<-time.After(c.work)
+				}))
+				s := startSite(t, false, func(w http.ResponseWriter, r *http.Request) {
+					_ = r.ParseForm()
+					guarded.ServeHTTP(w, r)
+				})
+				form := map[bool]string{false: "application/x-www-form-urlencoded", true: "text/plain"}[c.flushes]
+				stale := s.send("34", strings.NewReader("a=b"), "Content-Type: "+form)
+				succeed(t, guard, c.work)
+				require.Equal(t, c.status, <-stale)
+				<-time.After(time.Minute)
+				require.Equal(t, 2, <-s.send("35", nil)/100)
+				<-time.After(c.work)
+			})
+		})
+	}
+}
+
+func TestAHigherTokenEndsTheServersReadsOfPausedRequests(t *testing.T) {
+	for name, handler := range map[string]http.HandlerFunc{
+		"Close": func(_ http.ResponseWriter, r *http.Request) { _ = r.Body.Close() },
+		"Flush": func(w http.ResponseWriter, _ *http.Request) { w.(http.Flusher).Flush() },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			guard := New()
+			_, responses := startSite(t, false, guard.Handler(byPath, handler).ServeHTTP).converse(firstChunk)
+			succeed(t, guard, map[string]time.Duration{"Flush": responseGrace}[name])
+			require.Zero(t, nextStatus(responses), name)
+		})
+	}
+}
+
+func TestAReadThatBeginsInAStaleRequestFails(t *testing.T) {
+	overEachProtocol(t, func(t *testing.T, start func(http.Handler) *site) {
+		guard, document := New(), "whole"
+		stale := start(guard.Handler(byPath, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			<-time.After(responseGrace / 2)
+			store(&document).ServeHTTP(w, r)
+		}))).send("34", strings.NewReader("stale"))
+		succeed(t, guard, responseGrace/2)
+		require.Zero(t, <-stale)
+		require.Equal(t, "whole", document)
+	})
+}
+
+func TestAStaleHandlerKeepsItsResponseIfTheLastChunkCameAfterDecoding(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		guard := New()
+		slow := guard.Handler(byPath, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			defer r.Body.Close()
+			_ = json.NewDecoder(r.Body).Decode(new(any))
+			<-time.After(time.Minute)
+		}))
+		conn, responses := startSite(t, false, slow.ServeHTTP).converse(firstChunk)
+		go io.WriteString(conn, lastChunk)
+		succeed(t, guard, time.Minute)
+		require.Equal(t, http.StatusOK, nextStatus(responses))
+	})
+}
+
+func TestAStaleHandlerThatHasClosedItsBodyKeepsItsConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		guard := New()
+		s := startSite(t, false, guard.Handler(byPath, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			_ = r.Body.Close()
+			<-time.After(time.Minute)
+		})).ServeHTTP)
+		stale := s.send("34", strings.NewReader("whole"))
+		succeed(t, guard, time.Minute)
+		require.Equal(t, http.StatusOK, <-stale)
+		require.Equal(t, http.StatusOK, <-s.send("35", nil))
+		require.EqualValues(t, 1, s.dials.Load())
+	})
+}
+
+func TestUndeclaredTrailersReachTheHandler(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var sum string
+		s := startSite(t, false, New().Handler(byPath, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+			sum = r.Trailer.Get("Sum")
+		})).ServeHTTP)
+		s.converse(firstChunk + "0\r\nSum: 1\r\n\r\n")
+		require.Equal(t, "1", sum)
+	})
+}
+
+func TestAHandlerThatMiddlewareHasLeftBehindBreaksNoLaterRequest(t *testing.T) {
+	for _, timeout := range []time.Duration{time.Hour, time.Second / 2} { // its context is cancelled, or expires
+		synctest.Test(t, func(t *testing.T) {
+			guard := New()
+			slow := guard.Handler(byPath, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+				<-time.After(time.Minute)
+			}))
+			s := startSite(t, false, func(w http.ResponseWriter, r *http.Request) {
+				if r.Header.Get(TokenHeader) == "34" {
+					ctx, cancel := context.WithTimeout(r.Context(), timeout)
+					defer cancel()
+					go slow.ServeHTTP(w, r.WithContext(ctx))
+					<-time.After(time.Second)
+				}
+			})
+			<-s.send("34", strings.NewReader("whole"))
+			succeed(t, guard, time.Minute)
+			<-time.After(time.Minute)
+			require.Equal(t, http.StatusOK, <-s.send("35", strings.NewReader("later")), timeout)
+			require.EqualValues(t, 1, s.dials.Load(), timeout)
+		})
+	}
+}
+
+func TestAHigherTokenEndsRequestsWhoseContextsHaveExpired(t *testing.T) {
+	overEachProtocol(t, func(t *testing.T, start func(http.Handler) *site) {
+		guard := New()
+		guarded := guard.ReadSharedHandler(byPath, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			for _, err := io.Copy(io.Discard, r.Body); err == nil; {
+				_, err = w.Write(make([]byte, 1<<16))
+			}
+		}))
+		s := start(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			ctx, cancel := context.WithTimeout(r.Context(), time.Second)
+			defer cancel()
+			guarded.ServeHTTP(w, r.WithContext(ctx))
+		}))
+		body, resume := halfSent()
+		defer resume()
+		s.send("34", body)
+		s.send("34", nil)
+		<-time.After(time.Minute)
+		succeed(t, guard, responseGrace)
+	})
+}
+
+func TestAWriterThatPanicsReportsAnError(t *testing.T) {
+	x := &exchange{w: finished{}}
+	require.ErrorIs(t, x.limitWrites(), http.ErrHandlerTimeout)
 }
