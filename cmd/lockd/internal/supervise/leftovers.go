@@ -5,6 +5,7 @@ package supervise
 import (
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -26,6 +27,8 @@ type leftovers struct {
 	busy       bool             // some are in the command's session, and may still be writing its output
 	hurried    bool             // a signal or the loss of the lock forbids the wait for those
 	awaited    bool             // that wait is running
+	waitEnd    time.Time        // when it runs out
+	signalled  map[int]bool     // the daemons that got TERM during it
 	terminated bool             // they got TERM
 	stopped    *UnfinishedError // names those in the session that got a signal
 }
@@ -46,9 +49,14 @@ func (s *supervisor) stepLeftovers() {
 	case l.terminated:
 		s.command.signal(unix.SIGKILL)
 	case l.busy && !l.hurried && !l.awaited:
-		l.awaited, l.step = true, time.After(s.command.maxWait-leftoverExitTimeout)
-		go announceWait(s.command.maxWait, s.command.describeSession()) // a full pipe must not delay the kill
-		s.command.stopPipeHolders()
+		l.awaited, l.waitEnd = true, time.Now().Add(s.command.maxWait-leftoverExitTimeout)
+		l.signalled = map[int]bool{}
+		notice := fmt.Sprintf("the command has exited; keeping the lock for up to %v while waiting for %s",
+			s.command.maxWait, s.command.describeSession())
+		s.continueWait()
+		go announce(notice)
+	case l.awaited && time.Now().Before(l.waitEnd):
+		s.continueWait()
 	default:
 		s.noteUnfinished()
 		l.awaited, l.terminated, l.step = false, true, time.After(leftoverTermTimeout)
@@ -56,10 +64,20 @@ func (s *supervisor) stepLeftovers() {
 	}
 }
 
-func announceWait(limit time.Duration, processes string) {
-	defer logqueue.CatchBrokenPipe()() // if SIGPIPE killed lockd, the watchdog would kill these processes
-	fmt.Fprintf(os.Stderr, "lockd: the command has exited; keeping the lock for up to %v while waiting for %s\n",
-		limit, processes)
+// continueWait looks for daemons that block the session. It does so at each step, because they can be stopped only
+// after the last process that may need them has finished.
+func (s *supervisor) continueWait() {
+	l := &s.leftovers
+	l.step = time.After(min(leftoverExitTimeout, time.Until(l.waitEnd)))
+	if names := s.command.stopPipeHolders(l.signalled); len(names) > 0 {
+		go announce("stopping the daemons that keep the command's output open: " + strings.Join(names, ", "))
+	}
+}
+
+// announce needs a goroutine of its own, because a full pipe must not delay the kill.
+func announce(notice string) {
+	defer logqueue.CatchBrokenPipe()() // if SIGPIPE killed lockd, the watchdog would kill the leftovers
+	fmt.Fprintln(os.Stderr, "lockd:", notice)
 }
 
 // refuseToWait ends the wait for the command's session, or keeps it from beginning.

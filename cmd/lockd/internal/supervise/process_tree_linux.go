@@ -1,8 +1,10 @@
 package supervise
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -56,33 +58,65 @@ func (c *Command) describeSession() string {
 	return cmp.Or(strings.Join(names, ", "), "its background processes") // /proc may hide those of other users
 }
 
-// stopPipeHolders terminates the daemons for which the whole session waits. After `exec > >(tee log)`, a daemon that
-// has inherited the output keeps the pipe open, and tee would never finish. If a process in the session has no such
-// input, it is still at work, and may need the daemon.
-func (c *Command) stopPipeHolders() {
-	all := descendants(strconv.Itoa(c.watchdog))
-	writers := map[string][]int{}
-	for _, process := range all {
-		for _, output := range []string{pipeAt(process, unix.Stdout), pipeAt(process, unix.Stderr)} {
-			writers[output] = append(writers[output], process)
+// stopPipeHolders terminates the daemons for which the whole session waits, and returns their names. It signals each
+// only once, because many programs skip their cleanup at a second TERM.
+func (c *Command) stopPipeHolders(signalled map[int]bool) (names []string) {
+	for _, process := range pipeHolders(descendants(strconv.Itoa(c.watchdog))) {
+		if name := nameOf(process); name != "" && !signalled[process] {
+			signalled[process], names = true, append(names, name)
+			_ = unix.Kill(process, unix.SIGTERM) // if it stays, the wait runs out
 		}
 	}
-	delete(writers, "")
+	return names
+}
+
+// pipeHolders returns the daemons among all for which the whole session waits. After `exec > >(tee log)`, a daemon that
+// has inherited the output keeps the pipe open, and tee would never finish. If a process in the session has no such
+// input, it is still at work, and may need the daemon.
+func pipeHolders(all []int) []int {
+	writers := pipeWriters(all)
 	var awaited []int
 	for _, process := range all {
 		if inOurSession(process) {
 			sources := writers[pipeAt(process, unix.Stdin)]
 			if len(sources) == 0 {
-				return
+				return nil
 			}
 			awaited = append(awaited, sources...)
 		}
 	}
-	for _, process := range all {
-		if slices.Contains(awaited, process) && !inOurSession(process) {
-			_ = unix.Kill(process, unix.SIGTERM) // if it stays, the wait runs out
+	return slices.DeleteFunc(awaited, inOurSession)
+}
+
+// pipeWriters returns the processes that have each pipe as their output. It leaves out a pipe with a daemon that has
+// started before all its readers, as in `setsid producer | gzip`. That daemon has not inherited the command's output,
+// and stopping it would cut the data short.
+func pipeWriters(all []int) map[string][]int {
+	writers, hasReader, leftOut := map[string][]int{}, map[string]bool{}, map[string]bool{"": true}
+	for _, process := range oldestFirst(all) {
+		for _, output := range []string{pipeAt(process, unix.Stdout), pipeAt(process, unix.Stderr)} {
+			writers[output] = append(writers[output], process)
+			leftOut[output] = leftOut[output] || !hasReader[output] && !inOurSession(process)
+		}
+		hasReader[pipeAt(process, unix.Stdin)] = true
+	}
+	maps.DeleteFunc(writers, func(pipe string, _ []int) bool { return leftOut[pipe] })
+	return writers
+}
+
+// oldestFirst sorts processes by their start. IDs wrap around, so they decide only within one tick of the clock.
+func oldestFirst(processes []int) []int {
+	const startField = 19 // of those after the name
+	start := map[int]uint64{}
+	for _, process := range processes {
+		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", process))
+		if fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:]); len(fields) > startField {
+			start[process], _ = strconv.ParseUint(string(fields[startField]), 10, 64)
 		}
 	}
+	return slices.SortedFunc(slices.Values(processes), func(a, b int) int {
+		return cmp.Or(cmp.Compare(start[a], start[b]), cmp.Compare(a, b))
+	})
 }
 
 // pipeAt returns the kernel's name for the pipe at a descriptor of a process, or "" if there is none.
@@ -104,13 +138,21 @@ func descendants(parent string) (processes []int) {
 // below daemons, because a process may have started others before it left the session.
 func namesInSession(parent string) (names []string) {
 	for _, process := range descendants(parent) {
-		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", process))
-		if err == nil && inOurSession(process) && !strings.Contains(string(status), "\nState:\tZ") {
-			name, _, _ := strings.Cut(strings.TrimPrefix(string(status), "Name:\t"), "\n")
-			names = append(names, fmt.Sprintf("%q (process %d)", name, process))
+		if name := nameOf(process); name != "" && inOurSession(process) {
+			names = append(names, name)
 		}
 	}
 	return names
+}
+
+// nameOf returns the name and ID of a process, or "" if it has exited.
+func nameOf(process int) string {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", process))
+	if err != nil || strings.Contains(string(status), "\nState:\tZ") {
+		return ""
+	}
+	name, _, _ := strings.Cut(strings.TrimPrefix(string(status), "Name:\t"), "\n")
+	return fmt.Sprintf("%q (process %d)", name, process)
 }
 
 func inOurSession(process int) bool {

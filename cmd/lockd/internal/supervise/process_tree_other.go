@@ -25,7 +25,7 @@ func (t *processTree) sessionBusy() bool { return t.hasOrphans() }
 func (c *Command) describeSession() string { return fmt.Sprintf("the process group %d", c.leader) }
 
 // stopPipeHolders does nothing, because daemons are out of reach.
-func (*Command) stopPipeHolders() {}
+func (*Command) stopPipeHolders(map[int]bool) []string { return nil }
 
 // hasOrphans says whether the group has members that are not our children. The system does not report their exit.
 // Members that we may not signal count, too.
