@@ -23,7 +23,8 @@ type peerRoute struct {
 
 // tryAddresses dials the member's addresses in order until one connects.
 func (l *link) tryAddresses() (missed error) {
-	candidates := l.candidates()
+	addresses := l.addresses()
+	candidates := distinct(addresses)
 	l.peers.names.Prefetch(candidates...)
 	for _, address := range candidates {
 		switch err := l.connect(peerRoute{address: address}); {
@@ -35,7 +36,7 @@ func (l *link) tryAddresses() (missed error) {
 			missed = fmt.Errorf("%w; %s: %w", missed, address, withoutAddresses(err))
 		}
 	}
-	if l.trySource(candidates) {
+	if l.trySource(addresses) {
 		return nil
 	}
 	return missed
@@ -48,9 +49,10 @@ func (l *link) tryAddresses() (missed error) {
 //
 // The last name goes first, because it is the one that the member tells itself. If the member were reached under a
 // former name, its move would never be written into the log.
-func (l *link) trySource(candidates []string) bool {
-	ip := l.peers.sourceOf(l.member)
-	for _, address := range slices.Backward(candidates) {
+func (l *link) trySource(addresses []string) bool {
+	ip, lastFirst := l.peers.sourceOf(l.member), slices.Clone(addresses)
+	slices.Reverse(lastFirst)
+	for _, address := range distinct(lastFirst) {
 		if ip != "" && l.peers.names.Lacks(address, ip) && l.connect(peerRoute{address, ip}) == nil {
 			return true
 		}
@@ -68,21 +70,25 @@ func withoutAddresses(err error) error {
 	return err
 }
 
-// candidates are the addresses at which the member may be, beginning with the one where it was reached last.
-func (l *link) candidates() []string {
+// addresses returns where the member may be, beginning with where it was reached last. An address may occur twice.
+func (l *link) addresses() []string {
 	l.mutex.Lock()
 	all := []string{cmp.Or(l.found.address, l.address), l.address}
 	l.mutex.Unlock()
 	if l.peers.config.Elsewhere != nil {
 		all = append(all, l.peers.config.Elsewhere(l.member)...)
 	}
-	var distinct []string
-	for _, address := range all {
-		if !slices.Contains(distinct, address) {
-			distinct = append(distinct, address)
+	return all
+}
+
+// distinct returns the first occurrence of each address.
+func distinct(addresses []string) (first []string) {
+	for _, address := range addresses {
+		if !slices.Contains(first, address) {
+			first = append(first, address)
 		}
 	}
-	return distinct
+	return first
 }
 
 // dial connects to the member.

@@ -179,16 +179,39 @@ func TestTheCertificateMustHaveTheNameOfAMemberThatIsReachedWhereItConnectedFrom
 	require.False(t, one.connected(2))
 }
 
-func TestAMemberWithANewNameIsReachedUnderThatName(t *testing.T) {
+// newRenamedPair is newMovedPair for a member 2 whose former name is outdated. Member 1 also tries it at the host in
+// elsewhere, and sends each address at which it reaches member 2 to reached.
+func newRenamedPair(t *testing.T, elsewhere *atomic.Value) (two *member, reached chan string) {
 	var port atomic.Value
+	reached = make(chan string, 100)
 	one, two := newMovedPair(t, "former.example", []string{"127.0.0.9"}, func(m *member, c *transport.PeersConfig) {
 		if m.id == 2 {
 			_, own, _ := net.SplitHostPort(m.listener.Addr().String())
 			port.Store(own)
-		} else {
-			c.Elsewhere = func(raft.ID) []string { return []string{"two.example:" + port.Load().(string)} }
+			return
 		}
+		c.Elsewhere = func(raft.ID) []string { return []string{elsewhere.Load().(string) + ":" + port.Load().(string)} }
+		c.Reached = func(_ raft.ID, at string) { reached <- at }
 	})
 	await(t, func() bool { return one.connected(2) && two.connected(1) })
-	require.Contains(t, one.Statistics()[0].Address, "two.example:")
+	return two, reached
+}
+
+func TestAMemberWithANewNameIsReachedUnderThatName(t *testing.T) {
+	var elsewhere atomic.Value
+	elsewhere.Store("two.example")
+	two, reached := newRenamedPair(t, &elsewhere)
+	require.Contains(t, <-reached, "two.example:")
+	two.Reintroduce()
+	require.Contains(t, <-reached, "two.example:", "the new name is now also the first candidate")
+}
+
+func TestTheAddressFromWhichAMemberConnectedIsTriedLast(t *testing.T) {
+	var elsewhere atomic.Value
+	elsewhere.Store("two.example")
+	two, reached := newRenamedPair(t, &elsewhere)
+	<-reached
+	elsewhere.Store("127.0.0.1")
+	two.Reintroduce()
+	require.Contains(t, <-reached, "127.0.0.1:")
 }
