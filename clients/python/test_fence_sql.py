@@ -344,6 +344,20 @@ class AnyPostgreSQL(AnyServer):
             self.assertRaises(fence.Stale, guard.run, "a", 33, self.fail)
             self.assertEqual(guard.read_shared("a", 35, read), "old")
 
+    def test_work_that_is_denied_a_setting_leaves_the_idle_timeout_on(self):
+        def denied(cursor):
+            calls.append(cursor)
+            cursor.execute("DO $$ BEGIN RAISE insufficient_privilege USING MESSAGE = 'no set_config'; END $$")
+
+        def timeout(cursor):
+            cursor.execute("SHOW idle_in_transaction_session_timeout")
+            return cursor.fetchone()[0]
+
+        for call in (self.guard.run, self.guard.read_shared):
+            calls = []
+            self.assertRaisesRegex(self.driver.Error, "no set_config", call, "a", 34, denied)
+            self.assertEqual((len(calls), call("a", 34, timeout)), (1, "1min"))
+
     def test_work_may_reset_its_settings(self):
         self.guard.run("a", 34, lambda cursor: cursor.execute("UPDATE document SET body = 'new'; RESET ALL"))
         self.assert_body("new")
