@@ -411,6 +411,7 @@ func TestAHandlerThatMiddlewareHasLeftBehindBreaksNoLaterRequest(t *testing.T) {
 				}
 			})
 			<-s.send("34", strings.NewReader("whole"))
+			synctest.Wait() // the server clears the write deadline after its response
 			succeed(t, guard, time.Minute)
 			<-time.After(time.Minute)
 			require.Equal(t, http.StatusOK, <-s.send("35", strings.NewReader("later")), timeout)
