@@ -35,10 +35,8 @@ func TestGrabFailsIfItsSessionIsLostDuringTheLastRenewal(t *testing.T) {
 		var paused atomic.Int64 // no timer notices this time
 		hooks := clienthook.Get[client.Client, client.Session, client.Option, client.MutexOption]()
 		clock := hooks.WithClock(func() time.Duration { return boottime.Now() + time.Duration(paused.Load()) })
-		pause := aroundCalls(func(detach *lockdv1.DetachSessionRequest, call func() error) error {
-			if detach.GetSession() != 0 {
-				defer paused.Add(int64(time.Hour))
-			}
+		pause := aroundDetach(func(call func() error) error {
+			defer paused.Add(int64(time.Hour))
 			return call()
 		})
 		c, err := client.New(cluster.Endpoints(), client.WithDialer(cluster.Dial), clock, pause)

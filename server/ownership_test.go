@@ -178,3 +178,16 @@ func TestASetThatReachesItsQuotaHalfwayKeepsItsTicket(t *testing.T) {
 	c.setRules(sharing(access.Quota{Locks: 2}))
 	require.Equal(t, []lockfsm.Token{first, first + 1}, ask().Tokens)
 }
+
+func TestNoRightDetachesTheSessionOfAnotherIdentity(t *testing.T) {
+	c := newCluster(t, 3)
+	rules := sharing(access.Quota{})
+	rules.List = append(rules.List, access.Rule{Identities: []access.Pattern{stranger}, Rights: access.Revoke, Prefixes: []string{""}})
+	c.setRules(rules)
+	session := c.openAs(team)
+	c.askAs(team, acquire(session, 1, "team/a"))
+	detach := lockfsm.Detach{Session: session, TTL: lockfsm.MaxTTL}
+	require.Equal(t, NotOwner, denialOf(c.askAs(stranger, detach)))
+	require.Equal(t, lockfsm.OK, c.askAs(stranger, lockfsm.Renew{Sessions: []lockfsm.SessionID{session}}).(lockfsm.Result).Status)
+	require.Equal(t, lockfsm.MaxTTL, c.askAs(team, detach).(lockfsm.Result).TTL)
+}

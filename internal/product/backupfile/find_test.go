@@ -25,6 +25,9 @@ func backup(t *testing.T, epoch lockfsm.Epoch, version lockfsm.Version, locks in
 		require.NoError(t, machine.Apply(machine.Revision()+1, time.Minute, machine.Version().Encode(nil, command), applied))
 	}
 	apply(lockfsm.Upgrade{To: version})
+	if version >= lockfsm.FloorVersion {
+		apply(lockfsm.Stamp{At: 1_800_000_000_000})
+	}
 	apply(lockfsm.Open{TTL: time.Minute})
 	session := applied.Result.Session
 	for i := range locks {
