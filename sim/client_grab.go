@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"time"
-
 	"lockd/linearizability"
 	"lockd/lockfsm"
 	"lockd/server"
@@ -14,7 +12,18 @@ import (
 // and closes the session if that fails or if it gives up. Another process then releases the lock by its token, or
 // nobody does.
 
+// grab may pause first, so that the lock is sometimes revoked or lost before the Detach. Grabs are too few for the
+// revoker to pick them by chance.
 func (s *script) grab(held oracle.Claim) {
+	w, d := s.world, s.grabDraws
+	if w.knobs.hasRevocations() && !w.Healed() && d.Chance(draw.Million/3) {
+		w.revoker.stuck[held.ID()] = true
+		w.after(d.Exponential(100*millisecond), func() { w.revoker.revoke(held, lockfsm.Revoke{By: "operator"}) })
+	}
+	w.after(d.Exponential(draw.Pick(d, millisecond, 300*millisecond)), func() { s.detach(held) })
+}
+
+func (s *script) detach(held oracle.Claim) {
 	w, d := s.world, s.grabDraws
 	detach := lockfsm.Detach{Session: s.session, TTL: d.Between(second, 6*second)}
 	grab := w.judge.Detaches(held, detach)
@@ -27,7 +36,10 @@ func (s *script) grab(held oracle.Claim) {
 		w.Tell("script %d has grabbed lock %s for %v", s.number+1, held.Name, detach.TTL)
 		w.recordReturn(operation, linearizability.Done)
 		w.judge.Detached(grab)
-		hold := d.Exponential(draw.Pick[time.Duration](d, w.knobs.hold, w.knobs.hold, 300*millisecond, 5*second))
+		hold := d.Exponential(draw.Pick(d, w.knobs.hold, w.knobs.hold, 300*millisecond, 5*second))
+		if w.revoker.stuck[held.ID()] {
+			hold += detach.TTL
+		}
 		w.after(hold, func() { s.releaseGrab(grab) })
 	})
 	w.after(d.Exponential(draw.Pick(d, w.knobs.SyncTime+w.knobs.MeanDelay, 10*second, 10*second)), func() {

@@ -13,8 +13,8 @@ func floorAndGrabCases() []Case {
 		{"it lies below", TokenFloor, grantsAfterStamp(time.Hour-time.Millisecond, time.Hour)},
 		{"a grab expires when its TTL is over on the fastest clock", "", expiresGrab(4 * time.Second)},
 		{"it expires before", Grabbing, expiresGrab(4*time.Second - time.Millisecond)},
-		{"the release of a grab ends its session", "", releasesGrab(lockfsm.Detach{Session: 2, TTL: time.Hour})},
-		{"it leaves the session", Grabbing, releasesGrab(lockfsm.Clock{})},
+		{"the release of a grab ends its session", "", releasesGrab(20)},
+		{"it leaves the session", Grabbing, releasesGrab(2)},
 	}
 }
 
@@ -45,14 +45,7 @@ func expiresGrab(at time.Duration) func() {
 	}
 }
 
-// releasesGrab returns a case in which a grab is released, for which the log has the command logged.
-func releasesGrab(logged lockfsm.Command) func() {
-	return func() {
-		j := judgeOfWaiters()
-		grab := j.Detaches(Claim{Name: "a", Token: 1}, lockfsm.Detach{Session: 2, TTL: time.Hour})
-		for i, command := range []lockfsm.Command{lockfsm.Upgrade{To: lockfsm.Newest}, logged, lockfsm.Release{Name: "a", Token: 1}} {
-			j.apply(entry(8+i, 0, command), proposalTime{})
-		}
-		j.GrabReleased(grab)
-	}
+// releasesGrab returns a case in which the grab of a session is released. Only the sessions 2 to 4 live then.
+func releasesGrab(session lockfsm.SessionID) func() {
+	return func() { judgeOfWaiters().GrabReleased(&Grab{session: session}) }
 }
