@@ -119,7 +119,7 @@ func TestReleasedBinaryUsesAFreshCluster(t *testing.T) {
 	members := startMixed(t, threeOf(current))
 	c := members.through(released)
 	first := startHolder(t, c, "job")
-	require.Equal(t, "1", first.token())
+	token := first.token()
 	second := startHolder(t, c, "job")
 	type shown struct {
 		Session string
@@ -135,10 +135,10 @@ func TestReleasedBinaryUsesAFreshCluster(t *testing.T) {
 		succeed(t, c.client(name))
 	}
 	succeed(t, c.client("snapshot save", filepath.Join(t.TempDir(), "snapshot")))
-	succeed(t, c.client("check", "job", "1"))
+	succeed(t, c.client("check", "job", token))
 
 	require.Zero(t, first.finish().ExitCode())
-	require.Equal(t, "2", second.token())
+	require.Greater(t, parseToken(t, second.token()), parseToken(t, token))
 	require.Zero(t, second.finish().ExitCode())
 	third, err := c.acquire("job", "")
 	require.NoError(t, err)
@@ -146,11 +146,17 @@ func TestReleasedBinaryUsesAFreshCluster(t *testing.T) {
 	require.Empty(t, ask[struct{ Locks []grant }](t, c, "list").Locks)
 }
 
+func parseToken(t *testing.T, text string) uint64 {
+	token, err := strconv.ParseUint(text, 10, 64)
+	require.NoError(t, err)
+	return token
+}
+
+// The members' clocks show a year before 2020, so they set no floor, and the new cluster repeats the old one's tokens.
 func TestReleasedBinaryLeavesAReinstalledClusterAlone(t *testing.T) {
 	t.Parallel()
 	released := previousBuild(t)
-	current := currentBuild(t)
-	members := startMixed(t, threeOf(current))
+	members := startMixed(t, threeOf(buildWithClock(t, 2000-time.Now().Year())))
 	c := members.through(released)
 	// After the reinstallation, one of them first renews its session, and the other first releases its lock.
 	renewing := startHolder(t, c, "renewed")

@@ -45,6 +45,10 @@ func (b build) startOnFreePort(data string) (*cluster, error) {
 		return nil, err
 	}
 	_, port, _ := net.SplitHostPort(addresses[0])
+	return b.startOnPort(data, port)
+}
+
+func (b build) startOnPort(data, port string) (*cluster, error) {
 	c, command := &cluster{build: b}, b.command("lockd", "dev", "--data", data, "--base-port", port, "--output", "json")
 	var stderr strings.Builder
 	command.Stderr = &stderr
