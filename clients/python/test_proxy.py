@@ -73,8 +73,8 @@ def test_a_stray_refusal_fails_no_waiter_and_no_holder(proxy, proxied, name, cal
     assert [waiter.exception() for waiter in waiters] == [None] * 5
 
 
-@pytest.mark.parametrize("proxy", [400, 403, 404, 501], indirect=True)
-def test_a_release_is_confirmed_in_spite_of_a_stray_refusal(proxy, proxied, client, name):
+@pytest.mark.parametrize("proxy", [400, 403, 404, 408, 500, 501, 502, 503, 504], indirect=True)
+def test_a_release_is_confirmed_in_spite_of_a_stray_error(proxy, proxied, client, name):
     with proxied.lock(name, ttl=600):
         proxy.pattern = b"RELEASE"
     assert proxy.refused.is_set() and client.holder(name) is None

@@ -67,7 +67,7 @@ for (const status of [404, 501]) {
   });
 }
 
-for (const status of [400, 403, 404, 501]) {
+for (const status of [400, 403, 404, 408, 500, 501, 502, 503, 504]) {
   test(`a release is confirmed in spite of a stray ${status}`, async (t) => {
     const { proxy, client } = await startProxy(t, status, { pattern: /RELEASE/ });
     const name = `${status}/release`;

@@ -35,8 +35,8 @@ def failed(context: Context, call: HoldCall, failure: Failure) -> None:
             context.expiries.set(ticket, ticket.expires_at)
         if ticket.phase == "waiting" and failure.is_final:
             refusals.refuse(context, ticket, failure.as_error(call.member))
-        elif ticket.phase == "ending" and failure.is_final and ticket.outage.since == math.inf:
-            # Behind a single proxy, one stray refusal would count as the failure of all members. The caller would go
+        elif ticket.phase == "ending" and failure.status not in (0, 429) and ticket.outage.since == math.inf:
+            # Behind a single proxy, one stray error would count as the failure of all members. The caller would go
             # on, and its process might exit before the lock is released.
             ticket.outage.since = context.now
             callers.send(context, ticket)

@@ -94,9 +94,9 @@ class Release implements Job {
 
   failed(failure: Failure): void {
     const { agenda, now } = this.context;
-    // Behind a single proxy, one stray refusal would count as the failure of all members. The caller would go on, and
+    // Behind a single proxy, one stray error would count as the failure of all members. The caller would go on, and
     // its process might exit before the lock is released.
-    const mayBeStray = failure.kind === "refusal" && !this.#outage.hasBegun;
+    const mayBeStray = failure.kind !== "limit" && !failure.isSilent && !this.#outage.hasBegun;
     this.#outage.add(failure, now.steady);
     // The servers are up, and keep the lock for its whole TTL unless a new credential comes.
     if (failure.denial === "identity") agenda.set(this.#deadline, this.#expiresAt);
