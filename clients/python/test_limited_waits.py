@@ -73,7 +73,6 @@ def test_only_a_set_repeats_its_limit_in_the_queue(bench, shape, expected):
 
 
 def test_hints_fit_into_a_full_call(bench):
-    bench.version = {"clusterVersion": 11}
     for _ in range(256):
         bench.acquire(wait=86400, value="v" * 180)
     assert all(len(call.body) <= 65536 for call in bench.settle())

@@ -7,11 +7,6 @@ import pytest
 from test_support import Bench, host, items, taken, waits
 
 
-@pytest.fixture(autouse=True)
-def _new_servers(bench):
-    bench.version = {"clusterVersion": 11}
-
-
 def test_all_calls_for_waiters_have_one_number_and_another_client_has_another(bench):
     first, behind = bench.acquire(), bench.acquire()
     served = bench.serve(taken)
@@ -21,14 +16,11 @@ def test_all_calls_for_waiters_have_one_number_and_another_client_has_another(be
     bench.now = 3.5
     renewal, probe = ([(item["ticket"], item["client"]) for item in items(call)] for call in bench.calls())
     assert (renewal, probe) == ([(behind.id, number)], [(first.id, number)])
-    other = Bench()
-    other.version = bench.version
-    assert items(other.enqueue()[1])[0]["client"] != number
+    assert items(Bench().enqueue()[1])[0]["client"] != number
 
 
-@pytest.mark.parametrize(("version", "wait", "calls"), [(11, None, 1), (11, 0, 0), (10, None, 0)])
-def test_holders_tries_and_clusters_of_version_10_get_no_number(bench, version, wait, calls):
-    bench.version = {"clusterVersion": version}
+@pytest.mark.parametrize(("wait", "calls"), [(None, 1), (0, 0)])
+def test_holders_and_tries_get_no_number(bench, wait, calls):
     ticket = bench.acquire(wait=wait)
     served = bench.serve(lambda _: {})
     bench.now = 4

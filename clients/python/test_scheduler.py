@@ -633,7 +633,6 @@ def test_under_random_events_every_caller_is_woken_and_nothing_remains(seed):
             shape = rng.choice([{}, {}, {}, {"shared": True}, {"seats": 2}, {"names": ["b", "a"]}])
             tickets.append(bench.acquire(rng.choice("abcdef"), *settings, loop=rng.choice([None, 1, 2]), **shape))
             tickets[-1].caller.stuck = rng.random() < 0.2
-            bench.version = {"clusterVersion": rng.choice([10, 11])}
         elif event < 0.3 and tickets:
             bench.release(rng.choice(tickets[-10:]))
         elif event < 0.31 and tickets:

@@ -48,7 +48,6 @@ class Bench:
 
     def __init__(self, members="m0,m1,m2"):
         self.now, self.log, self.flying, self.issued = 0.0, [], [], 100
-        self.version = {"clusterVersion": 10}  # the field of a response that has the cluster version
         addresses = parse_addresses(Settings(members, None))
         self.scheduler = Scheduler(addresses, lambda _, message: self.log.append(message))
 
@@ -119,7 +118,7 @@ class Bench:
         """Answers each item with its state. One state serves for all items, and none means a free lock."""
         states = states if len(states) > 1 else (states or [None]) * len(items(call))
         answers = [{**self.answer_for(item, state), **fields} for item, state in zip(items(call), states)]
-        self.respond(call, 200, {"tickets": answers, "leader": leader, **self.version})
+        self.respond(call, 200, {"tickets": answers, "leader": leader})
 
     def fail_until(self, condition, status=503, body=""):
         while not condition():
@@ -133,7 +132,7 @@ class Bench:
             for call in calls:
                 answers = [self.answer_for(item, **decide(item)) for item in items(call)]
                 if not (waits(call) and all(answer["state"] == "WAITING" for answer in answers)):
-                    self.respond(call, 200, {"tickets": answers, **self.version})
+                    self.respond(call, 200, {"tickets": answers})
                 served += items(call)
         return served
 

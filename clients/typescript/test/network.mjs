@@ -63,7 +63,7 @@ export class Network {
       isOpen = false;
     };
     const respond = (tickets) => {
-      const reply = fault ? { status: 503 } : { status: 200, json: { tickets, clusterVersion: 10 } };
+      const reply = fault ? { status: 503 } : { status: 200, json: { tickets } };
       this.after(this.delay(), () => finish(reply));
     };
     this.after(call.timeoutMs, () => finish({ status: 0, error: "silence", timedOut: true }));

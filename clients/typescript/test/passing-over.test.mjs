@@ -10,7 +10,7 @@ const numbersOf = ({ tickets }) => tickets.map(({ ticket, client }) => [ticket, 
 
 /** Lets two callers queue for a lock. Returns the simulation, its calls, and the client's number. */
 function queue() {
-  const simulation = new Simulation({ clusterVersion: 11 });
+  const simulation = new Simulation();
   for (const waitMs of [50_000, Infinity]) simulation.acquire("a", { waitMs });
   const opening = simulation.one();
   simulation.decide(opening);
@@ -30,16 +30,16 @@ test("all calls for waiters have one number, and another client has another", ()
   assert.notEqual(queue().number, number);
 });
 
-test("holders, tries and clusters of version 10 get no number", () => {
-  const countFor = (clusterVersion, waitMs) => {
-    const simulation = new Simulation({ clusterVersion });
+test("holders and tries get no number", () => {
+  const countFor = (waitMs) => {
+    const simulation = new Simulation();
     const id = simulation.acquire("a", { waitMs });
     const calls = [];
     simulation.pass(4000, () => calls.push(...simulation.serve()));
     simulation.command("release", id);
     return [...calls, ...simulation.serve()].filter(({ body }) => body.includes("client")).length;
   };
-  assert.deepEqual([countFor(11, Infinity), countFor(11, 0), countFor(10, Infinity)], [1, 0, 0]);
+  assert.deepEqual([countFor(Infinity), countFor(0)], [1, 0]);
 });
 
 test("a caller that was passed over ends its ticket, and queues again without the number", () => {

@@ -22,8 +22,7 @@ export class Simulation {
   #lastTicket = 0;
 
   /** `sleepless` is "uptime", which ticks every 10 ms, or "wall". */
-  constructor({ members = 3, sleepless = "uptime", clusterVersion = 10 } = {}) {
-    this.clusterVersion = clusterVersion;
+  constructor({ members = 3, sleepless = "uptime" } = {}) {
     this.sleepless = sleepless;
     const urls = Array.from({ length: members }, (_, index) => `http://m${index}:1`);
     this.scheduler = new Scheduler(urls, 0, this.now);
@@ -117,7 +116,7 @@ export class Simulation {
   }
 
   answer(call, ...tickets) {
-    this.reply(call, { status: 200, json: { tickets, clusterVersion: this.clusterVersion } });
+    this.reply(call, { status: 200, json: { tickets } });
   }
 
   timeOut(call) {

@@ -43,7 +43,6 @@ class HoldCall(Call):
 
 class Dispatcher:
     def __init__(self, members: Members, lines: Lines) -> None:
-        self.version = 0  # of the cluster, by the latest response
         self.in_flight: dict[Lane, list[HoldCall]] = {lane: [] for lane in get_args(Lane)}
         self._client = random.SystemRandom().randrange(1, 2**63)  # a forked child has a dispatcher of its own
         self._members = members
@@ -199,8 +198,7 @@ class Dispatcher:
 
     def may_be_passed_over(self, ticket: Ticket) -> bool:
         """Returns whether the servers are asked to drop the waiter if this client has hung up when its turn comes."""
-        may_queue = ticket.id != NO_ID and ticket.request.wait != 0
-        return may_queue and self.version >= items.CLIENT_VERSION and not ticket.wait.was_lost
+        return ticket.id != NO_ID and ticket.request.wait != 0 and not ticket.wait.was_lost
 
 
 def _lane(ticket: Ticket) -> Lane:

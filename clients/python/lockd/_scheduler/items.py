@@ -15,7 +15,6 @@ MAX_ITEMS = 256
 MAX_ITEM_BYTES = 64 * 1024 - 64  # of all items and their commas; the rest is for the envelope
 MAX_HINT_BYTES = 63  # that `encode_hints` adds to an item
 MAX_SERVER_WAIT_MS = 86_400_000
-CLIENT_VERSION = 11  # the cluster version that has `client`
 
 _quote = json.JSONEncoder().encode
 _REFUSALS = ("INVALID", "DEFERRED")
@@ -102,14 +101,14 @@ def encode_batch(hints: dict[Ticket, str], *, wait: bool) -> tuple[str, str]:
     return "/v2/hold", f'{{"tickets":[{items}],"wait":{"true" if wait else "false"}}}'
 
 
-def decode_batch(response: Response, sent: list[Sent]) -> tuple[list[Answer], str, int]:
-    """Returns the answers, the leader's address and the cluster version, or raises Failure."""
+def decode_batch(response: Response, sent: list[Sent]) -> tuple[list[Answer], str]:
+    """Returns the answers and the leader's address, or raises Failure."""
     body = decode_object(response)
-    items, leader, version = body.get("tickets"), body.get("leader"), body.get("clusterVersion")
+    items, leader = body.get("tickets"), body.get("leader")
     if not isinstance(items, list) or len(items) != len(sent):
         raise Failure(f"the response does not have the {len(sent)} answers that were asked for")
     answers = list(map(_decode_answer, items, sent))
-    return answers, leader if isinstance(leader, str) else "", version if isinstance(version, int) else 0
+    return answers, leader if isinstance(leader, str) else ""
 
 
 def _decode_answer(item: Any, sent: Sent) -> Answer:

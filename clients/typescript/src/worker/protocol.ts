@@ -9,8 +9,6 @@ export const NONE = "0";
 export const MAX_ITEMS = 256;
 /** The limit of a body is 64 KiB, of which the envelope takes a little. */
 export const MAX_ITEM_BYTES = 64 * 1024 - 64;
-/** From this cluster version on, an item may have the hint `client`. */
-export const CLIENT_VERSION = 11;
 export const MAX_SERVER_WAIT_MS = 86_400_000;
 /** The pause between a failed call and the next one. */
 export const RETRY_MS = 100;
@@ -105,8 +103,6 @@ export interface Answer {
 export interface Batch {
   answers: Answer[];
   leader?: string;
-  /** The cluster version in force. */
-  version: number;
 }
 
 /** A GET, or with a body a POST. */
@@ -148,11 +144,11 @@ export function holderRequest(name: string): HttpRequest {
 
 /** Returns an answer for each item, or undefined if the response is not what `/v2/hold` would say to them. */
 export function parseBatch(json: unknown, items: Item[]): Batch | undefined {
-  const { tickets, leader, clusterVersion } = fieldsOf(json);
+  const { tickets, leader } = fieldsOf(json);
   if (!Array.isArray(tickets) || tickets.length !== items.length) return undefined;
   const answers = items.map((item, index) => parseAnswer(tickets[index], item));
   if (!answers.every((answer) => answer !== undefined)) return undefined;
-  return { answers, leader: textOf(leader), version: countOf(clusterVersion) };
+  return { answers, leader: textOf(leader) };
 }
 
 /** Returns undefined if the response is not a possible answer to the item. */
