@@ -29,6 +29,7 @@ class Claim(Caller):
         self._waiter = waiter
         self._on_lost = functools.partial(contextvars.copy_context().run, on_lost) if on_lost else None
         self._asked_at = self._answered_at = now()
+        self._is_handed_over = False
         self._block: Callable[[], object] | None = None
         self.loop = waiter.loop_key or id(self)
         self.ticket = Ticket(request, self)
@@ -40,7 +41,7 @@ class Claim(Caller):
     @property
     def is_held_without_block(self) -> bool:
         """Whether only a call of `release` can end the lock."""
-        return not self.ticket.left and not self._block and self.held
+        return not (self.ticket.left or self._block or self._is_handed_over) and self.held
 
     def bind_to_block(self, manager: object) -> None:
         """If a `with` statement is entering the manager, the ticket ends with its block at the latest."""
@@ -70,6 +71,11 @@ class Claim(Caller):
     def resume(self, waiter: Waiter) -> None:
         self._waiter = waiter
         self._reactor.post(self._cluster, lambda scheduler, time: scheduler.resume(self.ticket, time))
+
+    def hand_over(self) -> None:
+        """Has the detached ticket of a grab forgotten. `leave` can still free its lock."""
+        self._is_handed_over = True
+        self._reactor.post(self._cluster, lambda scheduler, time: scheduler.hand_over(self.ticket, time))
 
     def leave(self, waiter: Waiter | None = None) -> None:
         """Starts the end of the ticket. It does not block, and is safe to repeat and to interrupt."""

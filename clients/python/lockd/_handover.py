@@ -16,8 +16,8 @@ from ._request import DAY, _seconds, check_name, make_request
 from ._settings import join_urls
 from ._waiters import Waiter, blocking_waiter, task_waiter
 
-# A grab is a ticket that is released at once, and whose minimum time keeps the lock. If the ticket had the grab's TTL,
-# a process that died while it was queued would block the lock for that long.
+# If a ticket had the grab's TTL from the start, a process that died while it was queued would block the lock for that
+# long. So it gets that TTL only after its grant, when it is detached.
 MAX_TICKET_TTL = 10
 
 
@@ -32,8 +32,8 @@ def grab(
     credential_file: str | os.PathLike[str] | None = None,
 ) -> int:
     """Is `Client.grab` on the default client. `Lock` describes the last three arguments."""
-    with lock_for_grab(_default_cluster(join_urls(urls), tls, credential_file), "", name, ttl, wait, value) as lock:
-        return lock.token
+    cluster = _default_cluster(join_urls(urls), tls, credential_file)
+    return lock_for_grab(cluster, "", name, ttl, wait, value)._grab()
 
 
 async def grab_async(
@@ -48,8 +48,7 @@ async def grab_async(
 ) -> int:
     """Is `grab` for asyncio and trio."""
     cluster = _default_cluster(join_urls(urls), tls, credential_file)
-    async with lock_for_grab(cluster, "", name, ttl, wait, value) as lock:
-        return lock.token
+    return await lock_for_grab(cluster, "", name, ttl, wait, value)._grab_async()
 
 
 def release(
@@ -77,9 +76,9 @@ async def release_async(
 
 
 def lock_for_grab(cluster: Cluster, owner: str, name: str, ttl: float, wait: float | None, value: str) -> Lock:
-    """Returns a lock that stays taken for `ttl` seconds after its grant."""
+    """Returns a lock whose ticket is detached for `ttl` seconds after its grant."""
     ttl = _seconds("ttl", ttl, 1, DAY)
-    request = make_request(name, min(ttl, MAX_TICKET_TTL), wait, ttl, owner, value)
+    request = make_request(name, min(ttl, MAX_TICKET_TTL), wait, 0, owner, value)._replace(grab_ttl=ttl)
     return Lock._create(lambda: request, lambda: cluster, None, name)
 
 

@@ -39,6 +39,7 @@ class Request(NamedTuple):
     seats: int = 0
     shared: bool = False
     names: tuple[str, ...] = ()  # of a set, whose first is `name`
+    grab_ttl: float = 0  # the TTL with which the ticket is detached after its grant, or 0 if it is not to be
 
     @property
     def title(self) -> str:

@@ -49,6 +49,7 @@ export class Acquisition<Proof> implements Operation {
   /** Controls the lock's signal. Few callers use that, and aborting one is slow, so it is made on demand. */
   #controller: AbortController | undefined;
   #releaseCalled = false;
+  #isDetached = false;
 
   constructor(
     private readonly channel: Channel,
@@ -77,7 +78,7 @@ export class Acquisition<Proof> implements Operation {
     if (news.type === "granted") {
       // In some runtimes, another listener of the signal can hide its event.
       if (this.#callerSignal?.aborted) this.#abandon(this.#callerSignal.reason);
-      else if (this.#take(news.offer)) this.#accept(this.prove(news));
+      else if (this.#take(news.offer)) this.#accept(this.prove(news), news.isDetached);
     } else if (news.type === "renewed") {
       void this.#grant?.promise.then(
         ({ release }) => this.#warnIfDropped(release),
@@ -122,8 +123,9 @@ export class Acquisition<Proof> implements Operation {
     return this.#state === "waiting" && !this.#lease.isOver(new Now()) && this.#lease.take(offer);
   }
 
-  #accept(proof: Proof): void {
+  #accept(proof: Proof, isDetached: boolean): void {
     this.#stopWaiting("held");
+    this.#isDetached = isDetached;
     this.#waitedMs = steady() - this.#calledAt;
     this.channel.allowExit(this.#id);
     const acquisition = this;
@@ -203,9 +205,14 @@ export class Acquisition<Proof> implements Operation {
       this.#state = "released";
       this.#controller?.abort(); // before the command, so that listeners stop their work while the lock is still taken
     }
-    this.channel.send({ type: "release", id: this.#id });
-    this.channel.keepAlive(this.#id);
-    await this.#end.promise;
+    if (isHeld && this.#isDetached) {
+      // If a grab waited for the worker here, an abort or an exit in that time would leave its lock taken.
+      this.channel.send({ type: "handOver", id: this.#id });
+    } else {
+      this.channel.send({ type: "release", id: this.#id });
+      this.channel.keepAlive(this.#id);
+      await this.#end.promise;
+    }
     if (!isFirst) return;
     this.stopwatch?.report("hold", this.#loss ? "lost" : "released", releasedAt);
     if (this.#loss) throw this.#loss;

@@ -13,7 +13,7 @@ import {
 import { runIsolated } from "./callbacks.js";
 import { Channel } from "./channel.js";
 import { errorOf, type Problem } from "./errors.js";
-import { checkToken, optionsForGrab } from "./handover.js";
+import { checkGrab, checkToken } from "./handover.js";
 import type { Request } from "./messages.js";
 import { Directory } from "./names.js";
 import {
@@ -129,11 +129,14 @@ export class Client implements AsyncDisposable {
 
   /**
    * Takes the lock, and returns its token. The lock is not renewed, and outlives this process. It stays taken until
-   * `release`, or for `ttlMs` after its grant: 1 s to 24 h. Rejects as `lock` does.
+   * `release`, or for `ttlMs`: 1 s to 24 h. Rejects as `lock` does. A call that is aborted frees the lock.
    */
   async grab(name: string, ttlMs: number, options: GrabOptions = {}): Promise<bigint> {
     this.#checkKeys("grab", options, GRAB_KEYS);
-    return this.using(name, optionsForGrab(ttlMs, options), ({ token }) => token);
+    const request = checkGrab(name, ttlMs, options, this.#owner);
+    const { token, release } = await this.#acquire(request, { signal: options.signal }, proveLock);
+    await release(); // the lock stays taken: its ticket is detached, or has a minimum time
+    return token;
   }
 
   /**

@@ -1,15 +1,19 @@
 // Locks that outlive their process: one process grabs a lock, and another releases it by its name and token.
 
-import { checkTtl, wrongType } from "./arguments.js";
-import type { GrabOptions, LockOptions } from "./types.js";
+import { checkRequest, checkTtl, wrongType } from "./arguments.js";
+import type { Request } from "./messages.js";
+import type { GrabOptions } from "./types.js";
 
-/** If the ticket had the grab's TTL, a process that died while it was queued would block the lock for that long. */
+/**
+ * If a ticket had the grab's TTL from the start, a process that died while it was queued would block the lock for that
+ * long. So it gets that TTL only after its grant, when it is detached.
+ */
 const MAX_TICKET_TTL_MS = 10_000;
 
-/** Returns the options of a lock that its minimum time keeps taken for `ttlMs`, although it is released at once. */
-export function optionsForGrab(ttlMs: number, { waitMs, value, signal }: GrabOptions): LockOptions {
-  const atLeastMs = checkTtl(ttlMs);
-  return { ttlMs: Math.min(atLeastMs, MAX_TICKET_TTL_MS), atLeastMs, waitMs: waitMs ?? 0, value, signal };
+export function checkGrab(name: string, ttlMs: number, { waitMs, value, signal }: GrabOptions, owner: string): Request {
+  const grabTtlMs = checkTtl(ttlMs);
+  const options = { ttlMs: Math.min(grabTtlMs, MAX_TICKET_TTL_MS), waitMs: waitMs ?? 0, value, signal };
+  return { ...checkRequest(name, options, owner), grabTtlMs };
 }
 
 /** Returns the token in decimal. A number is refused, because it may have been rounded to another token. */

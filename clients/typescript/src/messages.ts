@@ -38,6 +38,8 @@ export interface Request {
   waitMs: number;
   atLeastMs: number;
   atMostMs?: number;
+  /** The TTL with which the ticket of a grab is detached after its grant. */
+  grabTtlMs?: number;
   owner: string;
   value: string;
 }
@@ -56,6 +58,8 @@ export type OperationCommand =
   | { type: "acquire"; id: number; request: Request; lease: SharedArrayBuffer; calledAt: number }
   /** The caller's work has returned. */
   | { type: "release"; id: number }
+  /** The caller of a grab has its token, so the detached ticket is forgotten. */
+  | { type: "handOver"; id: number }
   /** The client is closed, and the caller's work may still be running. */
   | { type: "surrender"; id: number }
   /** The caller has stopped waiting, and will not be told of a grant. */
@@ -69,7 +73,7 @@ export type OperationCommand =
 /** News of an operation. Each operation's last news is "ended". */
 export type News =
   /** The caller has the lock only if it takes the `offer` from its lease. If it is too late, another grant may come. */
-  | { type: "granted"; id: number; offer: number; token: string; seat: number; tokens: string[] }
+  | { type: "granted"; id: number; offer: number; token: string; seat: number; tokens: string[]; isDetached: boolean }
   /** Comes once, after the first renewal. */
   | { type: "renewed"; id: number }
   | { type: "lost"; id: number; reason: string; revocation?: Revocation }

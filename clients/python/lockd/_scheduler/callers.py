@@ -53,7 +53,7 @@ def release(context: Context, ticket: Ticket) -> None:
     was_withdrawn = ticket.phase == "withdrawn"
     if ticket.caller_waits or ticket.take_back():
         give_up(context, ticket, _interrupted(ticket, "it was released"))
-    elif ticket.phase in ("holding", "lost"):
+    elif ticket.phase in ("holding", "lost", "handed over"):
         if ticket.phase == "holding" and ticket.lost:
             report_loss(context, ticket, lease_ran_out(context, ticket))
         releases.start(context, ticket)
@@ -68,9 +68,20 @@ def interrupt(context: Context, ticket: Ticket, why: str) -> None:
     if ticket.caller_waits or ticket.take_back():
         give_up(context, ticket, _interrupted(ticket, why))
         return
+    if hand_over(context, ticket):
+        return
     if not ticket.left or ticket.lost:  # otherwise it was released in time; the caller sets `lost` before `left`
         report_loss(context, ticket, why)
     releases.start(context, ticket)
+
+
+def hand_over(context: Context, ticket: Ticket) -> bool:
+    """Forgets a ticket whose caller has taken the grant, if it is that of a grab. Returns whether it has done so."""
+    if ticket.phase != "holding" or not ticket.request.grab_ttl or ticket.left:
+        return False
+    ticket.move("hand over")
+    context.drop(ticket)
+    return True
 
 
 def _interrupted(ticket: Ticket, why: str) -> Error:

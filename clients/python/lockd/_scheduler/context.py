@@ -7,6 +7,7 @@ import random
 from collections.abc import Callable
 
 from .._members import Members
+from .detaches import Detaches
 from .dispatcher import Dispatcher
 from .line import Lines
 from .probes import Probes
@@ -25,6 +26,7 @@ class Context:
         self.lines = Lines()
         self.dispatcher = Dispatcher(members, self.lines)
         self.probes = Probes(self.dispatcher)
+        self.detaches = Detaches(members)
         self.spares = Spares()
         self.renewals: Timers[Ticket] = Timers()
         self.sends: Timers[Ticket] = Timers()  # all other calls

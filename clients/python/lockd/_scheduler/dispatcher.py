@@ -18,10 +18,11 @@ MAX_REPLACED = 4  # waiting calls that a new one has taken over, and that have n
 
 # Each kind of work has its own calls, so that none can starve another. "release" is for locks that callers have held,
 # for which the next holder waits, and "end" for all other tickets that end. "open" asks for IDs, and "ask" for places.
-Lane = Literal["renewal", "release", "end", "ask", "open", "waiting", "probe"]
+# "check" detaches session 0, which tells the grabs in that call whether the cluster can detach their tickets.
+Lane = Literal["renewal", "release", "end", "check", "ask", "open", "waiting", "probe"]
 
 # The calls that a lane may have in flight to one member. What comes meanwhile goes into the next call together.
-SLOTS: dict[Lane, int] = {"renewal": 4, "release": 2, "end": 2, "ask": 2, "open": 2, "waiting": 256}
+SLOTS: dict[Lane, int] = {"renewal": 4, "release": 2, "end": 2, "check": 2, "ask": 2, "open": 2, "waiting": 256}
 MIN_SLOTS = min(MAX_REPLACED, *SLOTS.values())
 
 
@@ -29,7 +30,9 @@ class HoldCall(Call):
     def __init__(self, member: Member, lane: Lane, hints: dict[Ticket, str], now: float, timeout: float) -> None:
         """`hints` has the call's tickets in their order, each with what is added to its item."""
         self.is_prompt = lane != "waiting"  # the server never makes it wait for a lock
-        path, body = items.encode_batch(hints, wait=not self.is_prompt)
+        path, body = (
+            items.encode_detach(NO_ID, 1) if lane == "check" else items.encode_batch(hints, wait=not self.is_prompt)
+        )
         super().__init__(member, path, body, now, timeout)
         self.lane = lane
         self.replaced = False  # its tickets have moved to other calls
@@ -43,6 +46,7 @@ class HoldCall(Call):
 
 class Dispatcher:
     def __init__(self, members: Members, lines: Lines) -> None:
+        self.can_detach = False  # a response has shown that the cluster has the call
         self.in_flight: dict[Lane, list[HoldCall]] = {lane: [] for lane in get_args(Lane)}
         self._client = random.SystemRandom().randrange(1, 2**63)  # a forked child has a dispatcher of its own
         self._members = members
@@ -55,7 +59,7 @@ class Dispatcher:
 
     def submit(self, ticket: Ticket, lane: Lane | None = None) -> Lane:
         """Has the ticket sent with the next call of a lane, which it returns. Any answer until then is late."""
-        lane, ticket.call = lane or _lane(ticket), None
+        lane, ticket.call = lane or _lane(ticket, self.can_detach), None
         self._ready[lane][ticket] = None
         return lane
 
@@ -201,11 +205,13 @@ class Dispatcher:
         return ticket.id != NO_ID and ticket.request.wait != 0 and not ticket.wait.was_lost
 
 
-def _lane(ticket: Ticket) -> Lane:
+def _lane(ticket: Ticket, can_detach: bool) -> Lane:
     if ticket.phase == "holding":
         return "renewal"
     if ticket.phase != "waiting":
         return "release" if ticket.accepted else "end"
+    if ticket.request.grab_ttl and not (can_detach or ticket.place.has_asked):
+        return "check"
     if ticket.id == NO_ID:
         return "open"
     return "waiting" if ticket.place.is_queued and not ticket.place.is_behind else "ask"

@@ -1,7 +1,7 @@
 """Offers a grant to its caller, and renews its lease, so that a caller keeps its lock however long its work takes."""
 
 from .._protocol import Call
-from . import blocked_loops, callers
+from . import blocked_loops, callers, grabs
 from .context import Context
 from .explanations import lease_ran_out
 from .items import Answer
@@ -10,18 +10,30 @@ from .ticket import Ticket
 
 def grant(context: Context, ticket: Ticket, call: Call, answer: Answer) -> None:
     ticket.move("grant")
-    ticket.offer_ends = context.now + ticket.request.patience
     for name in ticket.request.names or (ticket.request.name,):
         context.holders.setdefault(name, set()).add(ticket)
     _extend(context, ticket, call, answer)
+    if ticket.request.grab_ttl:
+        grabs.start_detach(context, ticket)
+        _set_expiry(context, ticket)
+    else:
+        offer(context, ticket)
+
+
+def offer(context: Context, ticket: Ticket) -> None:
+    ticket.detach, ticket.offer_ends = None, context.now + ticket.request.patience
+    _set_expiry(context, ticket)
     ticket.offer.append(True)
     ticket.caller.wake()
 
 
 def _extend(context: Context, ticket: Ticket, call: Call, answer: Answer) -> None:
     ticket.deadline = call.sent + answer.lease
-    context.expiries.set(ticket, ticket.deadline if ticket.accepted else min(ticket.deadline, ticket.offer_ends))
     context.renewals.set(ticket, call.sent + answer.next)
+
+
+def _set_expiry(context: Context, ticket: Ticket) -> None:
+    context.expiries.set(ticket, ticket.deadline if ticket.accepted else min(ticket.deadline, ticket.offer_ends))
 
 
 def renew_due(context: Context) -> None:
@@ -40,6 +52,7 @@ def answered(context: Context, ticket: Ticket, call: Call, answer: Answer) -> No
         _lose(context, ticket, "its lease ran out before the answer to its renewal arrived")
     else:
         _extend(context, ticket, call, answer)
+        _set_expiry(context, ticket)
 
 
 def time_out(context: Context, ticket: Ticket) -> None:
@@ -48,6 +61,8 @@ def time_out(context: Context, ticket: Ticket) -> None:
         _lose(context, ticket, lease_ran_out(context, ticket))
     elif callers.end_if_abandoned(context, ticket):
         return
+    elif ticket.detach:
+        grabs.ask_again(context, ticket, context.members.problems(ticket.outage.failures))
     elif ticket.take_back():
         blocked_loops.withdraw_loop(context, ticket, "its caller has not taken the grant")
     else:
@@ -55,9 +70,11 @@ def time_out(context: Context, ticket: Ticket) -> None:
 
 
 def _lose(context: Context, ticket: Ticket, why: str) -> None:
-    if ticket.left and (ticket.offer or not ticket.lost):  # it was released in time
+    if ticket.left and (ticket.offer or ticket.detach or not ticket.lost):  # it was released in time
         callers.release(context, ticket)
+    elif ticket.detach:
+        grabs.ask_again(context, ticket, why)
     elif ticket.take_back():
         blocked_loops.withdraw_loop(context, ticket, why)
-    else:
+    elif not callers.hand_over(context, ticket):
         callers.report_loss(context, ticket, why)

@@ -1,4 +1,4 @@
-"""The JSON of `/v2/hold`: docs/reference/batches.md."""
+"""The JSON of `/v2/hold` (docs/reference/batches.md), and of a detach."""
 
 from __future__ import annotations
 
@@ -99,6 +99,17 @@ def encode_batch(hints: dict[Ticket, str], *, wait: bool) -> tuple[str, str]:
     """Returns the path and the body of a call with many tickets."""
     items = ",".join([encode_item(t)[:-1] + hint + "}" if hint else encode_item(t) for t, hint in hints.items()])
     return "/v2/hold", f'{{"tickets":[{items}],"wait":{"true" if wait else "false"}}}'
+
+
+def encode_detach(id: str, ttl: float) -> tuple[str, str]:
+    """Returns the path and the body of a call that detaches a ticket."""
+    return f"/v1/sessions/{id}/detach", f'{{"ttl":"{ttl:.3f}s"}}'
+
+
+def decode_detach(response: Response) -> None:
+    """Raises Failure unless the ticket is detached."""
+    if (body := decode_object(response)).get("status") != "OK":
+        raise Failure(f"unexpected answer {body!r:.200}")
 
 
 def decode_batch(response: Response, sent: list[Sent]) -> tuple[list[Answer], str]:

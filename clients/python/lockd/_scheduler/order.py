@@ -18,7 +18,7 @@ def join(context: Context, ticket: Ticket) -> None:
 
 
 def _ask(context: Context, ticket: Ticket) -> None:
-    if spare := context.spares.find(ticket.request):
+    if ticket.id == NO_ID and (spare := context.spares.find(ticket.request)):
         context.spares.remove(spare)
         ticket.identify(spare.id)
         ticket.place.tries_spare = True
@@ -39,8 +39,11 @@ def leave(context: Context, ticket: Ticket) -> None:
     context.dispatcher.reconsider(line)
 
 
-def discard_id(context: Context, ticket: Ticket) -> None:
-    """Ends the ticket's ID at the servers. Its caller goes on waiting, and no call is planned for it."""
+def discard_id(context: Context, ticket: Ticket) -> Ticket:
+    """Ends the ticket's ID at the servers, and returns the new ticket that does so.
+
+    The caller goes on waiting, and no call is planned for it.
+    """
     discarded = Ticket(ticket.request)
     discarded.id, discarded.place.has_asked = ticket.id, ticket.place.has_asked
     releases.start(context, discarded)
@@ -49,6 +52,7 @@ def discard_id(context: Context, ticket: Ticket) -> None:
     give_up_rank(context, ticket)
     ticket.identify(NO_ID)
     ticket.place = Place()
+    return discarded
 
 
 def displace(context: Context, tickets: list[Ticket]) -> None:

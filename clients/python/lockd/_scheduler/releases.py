@@ -25,7 +25,8 @@ def start(context: Context, ticket: Ticket, event: str = "release") -> None:
         forget(context, ticket)
         return
     context.stop_calling(ticket)
-    ticket.item, ticket.expires_at = "", context.now + ticket.request.ttl
+    ttl = ticket.request.grab_ttl or ticket.request.ttl  # even a detach without an answer may have been executed
+    ticket.item, ticket.expires_at = "", context.now + ttl
     ticket.outage.failures, ticket.outage.limit = context.members.failures, ""
     lane = context.dispatcher.submit(ticket)
     context.expiries.set(ticket, min(ticket.expires_at, context.now + MAX_RETRY_TIME))

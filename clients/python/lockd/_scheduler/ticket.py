@@ -20,6 +20,7 @@ Phase = Literal[
     "withdrawn",  # has no ID and makes no call, because its caller's loop is blocked. Its limit has no effect
     "holding",  # is renewed. Its grant is only an offer until the caller takes it
     "lost",  # makes no call until its caller leaves, because a release might pass the lock on while the work runs
+    "handed over",  # makes no call: it is detached, and its caller has the token of the grab
     "ending",  # its ID is being released at the servers. Without an ID it ends at once
     "ended",
 ]
@@ -30,6 +31,7 @@ TRANSITIONS: dict[str, dict[Phase, Phase]] = {
     # The servers grant the lock, and the caller is woken to take it. While it is offered, the limit has no effect.
     "grant": {"waiting": "holding"},
     # The caller has not taken the grant in time, or never will. "withdraw" or "give up" follows at once.
+    # A grab whose ticket could not be detached may also go on waiting.
     "take back": {"holding": "waiting"},
     "end early": {"waiting": "busy"},
     # A grant to the caller's loop was taken back because nobody took it, or the process exits.
@@ -40,8 +42,10 @@ TRANSITIONS: dict[str, dict[Phase, Phase]] = {
     "give up": {"waiting": "ending", "busy": "ending", "withdrawn": "ending"},
     # The caller has taken the grant, and the lease runs out, the servers end it, or the client is closed.
     "lose": {"holding": "lost"},
+    # The caller of a grab has taken the grant. If it is interrupted before it returns, "release" follows.
+    "hand over": {"holding": "handed over"},
     # The caller leaves its block, or a spare is not needed. A new ticket takes over each ID that is discarded.
-    "release": {"holding": "ending", "lost": "ending", "spare": "ending", "new": "ending"},
+    "release": {"holding": "ending", "lost": "ending", "handed over": "ending", "spare": "ending", "new": "ending"},
     # The release is confirmed or given up. A spare has given its ID away, or its call has failed.
     "forget": {"ending": "ended", "spare": "ended"},
     "crash": dict.fromkeys(get_args(Phase), "ended"),
@@ -77,6 +81,7 @@ class Wait:
     refusal: tuple[float, Error] | None = None  # since when all answers have been refusals, and the last of them
     restarts = (math.inf, 0)  # since when and how often a set has given its names back at a limit
     restarted_for = ""  # that limit
+    detaches = 0  # how many grants a grab has tried to detach
 
 
 class Place:
@@ -97,6 +102,13 @@ class Outage:
     limit = ""  # the limit of the service that the last refusal has named
 
 
+class Detach:
+    """The attempt to detach one grant of a grab."""
+
+    failed_at = math.inf  # the time of the first failure
+    refused_at = math.inf  # since when all answers have been refusals
+
+
 class Ticket:
     """Only the background thread writes to a ticket, except for the first three fields, and for `take`."""
 
@@ -115,6 +127,7 @@ class Ticket:
     tokens: tuple[int, ...] = ()  # of a set
     deadline = math.inf
     offer_ends = math.inf  # when the grant is taken back
+    detach: Detach | None = None  # while this is set, the grant of a grab is not offered yet
 
     # "lost"
     loss = "its lease ran out"
@@ -159,8 +172,8 @@ class Ticket:
 
     def take_back(self) -> bool:
         """Returns true if the ticket has a grant that its caller has not taken, and now never will."""
-        if self.take():
-            self.deadline, self.lost, self.revocation = math.inf, False, None
+        if self.detach or self.take():
+            self.deadline, self.lost, self.revocation, self.detach = math.inf, False, None, None
             self.move("take back")
             return True
         if self.phase == "holding":

@@ -4,10 +4,11 @@ import type { Lease } from "../lease.js";
 import type { Request } from "../messages.js";
 import { Timer } from "./agenda.js";
 import type { Context } from "./context.js";
+import type { Detach, DetachOutcome } from "./detaches.js";
 import type { Job, Trip } from "./job.js";
 import { type Answer, holdItem, type Item, NONE, onGrid, patienceMs, RETRY_MS } from "./protocol.js";
 import type { Ending } from "./releases.js";
-import { type Claimant, type Services, timedOut, Waiter } from "./waiter.js";
+import { type Claimant, MAX_TRY_MS, type Services, timedOut, Waiter } from "./waiter.js";
 
 /** A shorter wait would end before the servers could be asked. */
 const MIN_WAIT_MS = 50;
@@ -15,6 +16,10 @@ const MIN_WAIT_MS = 50;
 const MIN_SHORTENED_WAIT_MS = 250;
 /** How long a caller that gives up waits for the confirmation that it has left the queue. */
 const MAX_LEAVE_MS = 1000;
+/** How many grants one grab tries to detach. */
+const MAX_DETACH_ATTEMPTS = 3;
+/** The share of a TTL that a detach adds to the lease. It allows for clock drift. */
+const LEASE_SHARE = 0.99;
 
 /**
  * In these states no call is made:
@@ -26,7 +31,12 @@ type State = "waiting" | "withdrawn" | "busy" | "holding" | "lost" | "ending" | 
 
 type Manner = Pick<Ending, "unreported" | "matters" | "isAwaited">;
 
-/** One caller's request for a lock. A waiter gets the lock for it, and the claim hands it over, renews and ends it. */
+/**
+ * One caller's request for a lock. A waiter gets the lock for it, and the claim hands it over, renews and ends it.
+ *
+ * The grant of a grab is offered only when its ticket is detached, and is renewed until then. So whatever ends a wait
+ * also frees the lock, up to the moment at which the caller takes the offer.
+ */
 export class Claim implements Claimant, Job {
   limitAt: number;
   wasBusy = false;
@@ -38,6 +48,9 @@ export class Claim implements Claimant, Job {
   #token = NONE;
   /** The number of grants that were offered to the caller, which identifies the last one. */
   #offers = 0;
+  /** While this is set, the grant of a grab is not offered yet. */
+  #detach: Detach | undefined;
+  #detachAttempts = 0;
   #countsAsHolder = false;
   #wasRenewed = false;
   /** Why the last renewal failed, if the servers deferred it. */
@@ -45,7 +58,7 @@ export class Claim implements Claimant, Job {
   #problem: Problem | undefined;
   #revise: (() => Problem | undefined) | undefined;
   readonly #renewal = new Timer(() => this.#renew());
-  readonly #handover = new Timer(() => this.#withdrawIfUntaken());
+  readonly #handover = new Timer(() => this.#endHandover());
   /** The end of the wait, of the lease, of a lost ticket, or of the wait for the release, according to the state. */
   readonly #deadline = new Timer(() => this.#timeOut());
   readonly #context: Context;
@@ -73,6 +86,17 @@ export class Claim implements Claimant, Job {
   release(): void {
     if (this.#state === "lost") this.#stop("ending", {});
     else this.surrender();
+  }
+
+  /** Forgets the detached ticket of a grab. */
+  handOver(): void {
+    this.#stopCalling("ending");
+    this.#reportEnd();
+  }
+
+  useMinimumTime(): void {
+    this.request.atLeastMs = this.request.grabTtlMs ?? 0;
+    this.request.grabTtlMs = undefined;
   }
 
   /** Frees a lock that is held. A lost one is left to `release`. */
@@ -114,21 +138,77 @@ export class Claim implements Claimant, Job {
   }
 
   grant(answer: Answer, sent: Instant): boolean {
-    const { agenda, now } = this.#context;
-    const { ticket, token, seat, tokens } = answer;
+    const { ticket, token } = answer;
     this.lease.extend(sent, this.#leaseMs(answer));
-    if (this.lease.isOver(now)) return false;
+    if (this.lease.isOver(this.#context.now)) return false;
     this.#stopWaiting();
     this.#state = "holding";
     this.ticket = ticket;
     this.#token = token;
     this.services.holders.add(this.request);
     this.#countsAsHolder = true;
-    this.lease.offer(++this.#offers);
-    this.#context.report({ type: "granted", id: this.id, offer: this.#offers, token, seat, tokens });
-    agenda.set(this.#handover, now.steady + patienceMs(this.request.ttlMs));
+    if (this.request.grabTtlMs) this.#startDetach(answer, this.request.grabTtlMs);
+    else this.#offer(answer);
     this.#planRenewal(answer, sent);
     return true;
+  }
+
+  #offer({ token, seat, tokens }: Answer): void {
+    const { agenda, now } = this.#context;
+    const isDetached = this.request.grabTtlMs !== undefined;
+    this.lease.offer(++this.#offers);
+    this.#context.report({ type: "granted", id: this.id, offer: this.#offers, token, seat, tokens, isDetached });
+    agenda.set(this.#handover, now.steady + patienceMs(this.request.ttlMs));
+  }
+
+  /** A grant at the last moment of a limited wait still gets the time for a failover. */
+  #startDetach(grant: Answer, ttlMs: number): void {
+    const { agenda, now } = this.#context;
+    this.#detachAttempts++;
+    this.#detach = this.services.detaches.start(grant.ticket, ttlMs, (outcome) => this.#endDetach(grant, outcome));
+    if (this.limitAt < Infinity) agenda.set(this.#handover, Math.max(this.limitAt, now.steady + MAX_TRY_MS));
+  }
+
+  #endDetach(grant: Answer, outcome: DetachOutcome): void {
+    if (outcome.type === "detached") this.#offerDetached(grant, outcome.sent);
+    else if (outcome.type === "unsupported") this.#fallBack();
+    else if (outcome.type === "refused") this.giveUp(outcome.problem);
+    else this.#askAgain(outcome.reason);
+  }
+
+  #offerDetached(grant: Answer, sent: Instant): void {
+    const leaseMs = this.request.ttlMs * LEASE_SHARE;
+    if (sent.steady + leaseMs > this.lease.end) this.lease.extend(sent, leaseMs);
+    this.checkLease();
+    if (this.#state !== "holding") return;
+    this.#detach = undefined;
+    this.#context.agenda.set(this.#deadline, this.lease.end);
+    this.#offer(grant);
+  }
+
+  /**
+   * Has a grab whose grant could not be detached wait again. It keeps its ticket: after an outage the servers may still
+   * count that as the holder, and a new one would find the lock busy.
+   */
+  #askAgain(reason: string): void {
+    if (this.#detachAttempts >= MAX_DETACH_ATTEMPTS || this.#context.now.steady >= this.limitAt) {
+      this.giveUp({ code: "unavailable", detail: `it could not be detached: ${reason}` });
+      return;
+    }
+    this.#stopCalling("waiting");
+    this.wasBusy = false;
+    this.#waiter = new Waiter(this.services, this, { ticket: this.ticket, token: this.#token });
+    this.ticket = NONE;
+  }
+
+  /** Begins again with a minimum time. If it asked before the old ticket has ended, it would find its own lock busy. */
+  #fallBack(): void {
+    const { ticket, request, services } = this;
+    services.detachCheck.canDetach = false;
+    this.#stopCalling("withdrawn");
+    this.ticket = NONE;
+    services.releases.start({ ticket, request, unreported: true, onSettled: () => this.resume() });
+    this.useMinimumTime();
   }
 
   /** The ticket is in no queue, so the caller need not wait for its release. */
@@ -199,7 +279,12 @@ export class Claim implements Claimant, Job {
 
   /** Returns true if the claim has a grant that its caller has not taken, and now never will. */
   #takeBack(): boolean {
-    return this.#state === "holding" && this.lease.take(this.#offers);
+    return this.#state === "holding" && (this.#detach !== undefined || this.lease.take(this.#offers));
+  }
+
+  #endHandover(): void {
+    if (this.#detach) this.#askAgain(this.#context.members.describe());
+    else this.#withdrawIfUntaken();
   }
 
   #withdrawIfUntaken(): boolean {
@@ -221,6 +306,10 @@ export class Claim implements Claimant, Job {
 
   /** A caller that never releases is forgotten after the TTL, when the servers have ended its ticket themselves. */
   #lose(reason: string, revocation?: Revocation): void {
+    if (this.#detach) {
+      this.#askAgain(reason);
+      return;
+    }
     if (this.#withdrawIfUntaken()) return;
     this.#stopCalling("lost");
     this.#context.report({ type: "lost", id: this.id, reason, revocation });
@@ -244,6 +333,8 @@ export class Claim implements Claimant, Job {
     if (this.#countsAsHolder) this.services.holders.delete(this.request);
     this.#countsAsHolder = false;
     this.services.dispatcher.withdraw(this);
+    if (this.#detach) this.services.detaches.stop(this.#detach);
+    this.#detach = undefined;
   }
 
   /** Ends the ticket, if there is one, and then lets the next waiter ask. */

@@ -137,6 +137,10 @@ export function batchRequest(encodedItems: string[], wait: boolean): HttpRequest
   return { path: "/v2/hold", body: `{"tickets":[${encodedItems.join(",")}]${wait ? ',"wait":true' : ""}}` };
 }
 
+export function detachRequest(ticket: string, ttlMs: number): HttpRequest {
+  return { path: `/v1/sessions/${ticket}/detach`, body: `{"ttl":"${(ttlMs / 1000).toFixed(3)}s"}` };
+}
+
 /** Proxies rewrite paths such as "a//b" and "a/../b", so the name is sent as the prefix of a listing. */
 export function holderRequest(name: string): HttpRequest {
   return { path: `/v1/locks?limit=1&prefix=${encodeURIComponent(name)}` };
@@ -226,6 +230,13 @@ export function parseHolder(json: unknown, wanted: string): { holder?: Holder } 
       holders: countOf(holders) || 1, // the servers don't count the holder of an exclusive lock
     },
   };
+}
+
+/** Returns the reason or status with which lockd has refused a call, or "" if the reply is no refusal of lockd. */
+export function causeOf({ json }: Reply): string {
+  const { details } = fieldsOf(json);
+  const { reason, result } = fieldsOf(Array.isArray(details) && details[0]);
+  return textOf(reason ?? fieldsOf(result).status);
 }
 
 /** Returns whether lockd itself has refused the call as unsupported. Its message then says why. */

@@ -11,7 +11,7 @@ const MAX_BACKOFF_MS = 1000;
 
 export interface Ending {
   ticket: string;
-  request: Pick<Request, "name" | "names" | "ttlMs">;
+  request: Pick<Request, "name" | "names" | "ttlMs" | "grabTtlMs">;
   /** The ticket may have asked, and its caller has got no grant. The servers count that, and keep no minimum time. */
   unreported?: boolean;
   /** The ticket may be blocking others, so a failure deserves a warning. */
@@ -65,8 +65,10 @@ class Release implements Job {
     private readonly onDone: () => void,
   ) {
     this.#outage = new Outage(context.members);
-    this.#expiresAt = context.now.steady + ending.request.ttlMs;
-    context.agenda.set(this.#deadline, context.now.steady + Math.min(ending.request.ttlMs, MAX_RETRY_TIME_MS));
+    // Even a detach without an answer may have been executed.
+    const ttlMs = ending.request.grabTtlMs ?? ending.request.ttlMs;
+    this.#expiresAt = context.now.steady + ttlMs;
+    context.agenda.set(this.#deadline, context.now.steady + Math.min(ttlMs, MAX_RETRY_TIME_MS));
     dispatcher.submit(this, "prompt");
   }
 

@@ -4,6 +4,8 @@ import type { Command, Report } from "../messages.js";
 import { Agenda, Timer } from "./agenda.js";
 import { Claim } from "./claim.js";
 import type { Context } from "./context.js";
+import { DetachCheck } from "./detach-check.js";
+import { Detaches } from "./detaches.js";
 import { type Call, Dispatcher } from "./dispatcher.js";
 import { Holders } from "./holders.js";
 import { Lines } from "./line.js";
@@ -63,6 +65,8 @@ export class Scheduler {
       dispatcher,
       releases,
       spares,
+      detachCheck: new DetachCheck(context, dispatcher),
+      detaches: new Detaches(context, dispatcher),
       lines: new Lines<Waiter>(context.members),
       holders: new Holders(),
       forget: (id) => this.#claims.delete(id),
@@ -107,7 +111,8 @@ export class Scheduler {
     const { agenda } = this.#context;
     this.#context.now = now;
     agenda.run(now.steady);
-    const calls = [...this.#services.dispatcher.takeCalls(), ...this.#queries.takeCalls()];
+    const { dispatcher, detachCheck, detaches } = this.#services;
+    const calls = [dispatcher, detachCheck, detaches, this.#queries].flatMap((source) => source.takeCalls());
     this.#keepHouse();
     const reports = this.#reports;
     this.#reports = [];

@@ -1,5 +1,5 @@
 import type { Problem } from "../errors.js";
-import { fieldsOf, type HttpRequest, parseFailure, type Reply, textOf } from "./protocol.js";
+import { causeOf, fieldsOf, type HttpRequest, parseFailure, type Reply } from "./protocol.js";
 
 /** A release by token. It is retried like a query, but must remember whether an attempt may have been executed. */
 export class TokenRelease {
@@ -29,11 +29,4 @@ export class TokenRelease {
     const detail = `the outcome is not known: an attempt may have been executed (${problem.detail})`;
     return { code: "unavailable", detail };
   }
-}
-
-/** Returns the reason or status with which lockd has refused a call, or "" if the reply is no refusal of lockd. */
-function causeOf({ json }: Reply): string {
-  const { details } = fieldsOf(json);
-  const { reason, result } = fieldsOf(Array.isArray(details) && details[0]);
-  return textOf(reason ?? fieldsOf(result).status);
 }

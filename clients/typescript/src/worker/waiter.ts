@@ -3,6 +3,8 @@ import type { Problem } from "../errors.js";
 import type { Request } from "../messages.js";
 import { Timer } from "./agenda.js";
 import type { Context } from "./context.js";
+import type { DetachCheck } from "./detach-check.js";
+import type { Detaches } from "./detaches.js";
 import { type Dispatcher, PROBE_AFTER_MS } from "./dispatcher.js";
 import type { Holders } from "./holders.js";
 import type { Job, Lane, Trip } from "./job.js";
@@ -25,7 +27,7 @@ import type { Releases } from "./releases.js";
 import type { Spares } from "./spares.js";
 
 /** For how long a caller that does not wait for its lock retries failures, which is enough for a failover. */
-const MAX_TRY_MS = 5000;
+export const MAX_TRY_MS = 5000;
 /** How long it waits for each answer. */
 const MAX_TRY_SILENCE_MS = 10_000;
 /** The longest pause before a set that has met a limit begins again. */
@@ -42,6 +44,8 @@ export interface Services {
   dispatcher: Dispatcher;
   releases: Releases;
   spares: Spares;
+  detachCheck: DetachCheck;
+  detaches: Detaches;
   lines: Lines<Waiter>;
   holders: Holders;
   /** Is called when a claim has reported its end. */
@@ -62,6 +66,8 @@ export interface Claimant {
   /** Returns false if the answer has come too late to be reported. */
   grant(answer: Answer, sent: Instant): boolean;
   refuseAsBusy(): void;
+  /** The cluster can't detach the ticket of a grab. */
+  useMinimumTime(): void;
   /** `revise` may return another problem when the ticket has ended, or that has taken too long. */
   giveUp(problem: Problem, revise?: () => Problem | undefined): void;
 }
@@ -94,10 +100,13 @@ export class Waiter implements Job {
   readonly #context: Context;
   readonly #line: Line<Waiter>;
 
+  /** `granted` is the ticket with which to go on, if the claim has had a grant that it could not use. */
   constructor(
     private readonly services: Services,
     private readonly claim: Claimant,
+    granted?: { ticket: string; token: string },
   ) {
+    if (granted) [this.ticket, this.#token, this.#calls] = [granted.ticket, granted.token, 1];
     this.request = claim.request;
     this.#context = services.context;
     this.#outage = new Outage(this.#context.members);
@@ -191,8 +200,15 @@ export class Waiter implements Job {
   }
 
   ask(): void {
-    this.ticket = this.services.spares.take(this.request);
-    this.#triesSpare = this.ticket !== NONE;
+    if (this.ticket === NONE) {
+      this.ticket = this.services.spares.take(this.request);
+      this.#triesSpare = this.ticket !== NONE;
+    }
+    this.#call();
+  }
+
+  checked(canDetach: boolean): void {
+    if (!canDetach) this.claim.useMinimumTime();
     this.#call();
   }
 
@@ -412,12 +428,15 @@ export class Waiter implements Job {
   }
 
   #call(): void {
-    this.services.dispatcher.submit(this, this.#lane);
+    const { detachCheck, dispatcher } = this.services;
+    if (this.request.grabTtlMs && !detachCheck.canDetach && !this.hasAsked) detachCheck.submit(this);
+    else dispatcher.submit(this, this.#lane);
   }
 
   #stopCalling(): void {
     this.#context.agenda.clear(this.#nextCall);
     this.services.dispatcher.withdraw(this);
+    this.services.detachCheck.withdraw(this);
   }
 
   /**
