@@ -53,10 +53,10 @@ def test_a_caller_that_has_waited_at_once_is_sent_again_before_the_next(bench):
 def test_what_a_later_caller_gets_before_an_earlier_one_is_given_back(bench, first_state, second_state):
     first, second = bench.acquire(seats=2), bench.acquire(seats=2)
     bench.answer(bench.call())
-    early = second.id
+    ended = {first.id, second.id} if first_state == "LOST" else {second.id}
     bench.answer(bench.call(), first_state, second_state)
     bench.now += 0.1
-    assert cancelled(bench.serve(taken)) == {early}
+    assert cancelled(bench.serve(taken)) == ended
     assert first.place.is_queued and second.place.is_queued and not second.accepted
 
 
@@ -67,17 +67,16 @@ def test_the_callers_after_one_that_loses_its_place_queue_again(bench):
     bench.now = 3.333
     bench.answer(bench.calls()[0], "LOST", "WAITING", "WAITING")
     served = bench.serve(taken)
-    assert cancelled(served) == set(before[2:]) and tickets[0].id == before[0]
+    assert cancelled(served) == set(before[1:]) and tickets[0].id == before[0]
     assert [item["ticket"] for item in served[-3:]] == [ticket.id for ticket in tickets[1:]]
 
 
 def test_a_later_caller_gives_its_place_back_without_waiting_for_an_answer(bench):
-    bench.acquire()
-    later = bench.acquire()
+    first, later = bench.acquire(), bench.acquire()
     bench.serve(taken)
-    early = later.id
+    ended = {first.id, later.id}
     bench.answer(bench.flying[0], "LOST")
-    assert cancelled(bench.serve(taken)) == {early}
+    assert cancelled(bench.serve(taken)) == ended
 
 
 def test_a_grant_that_shows_an_earlier_caller_to_have_lost_its_place_is_given_back(bench):

@@ -248,7 +248,7 @@ def test_a_spare_that_has_expired_is_replaced(bench):
     warm_up(bench)
     ticket = bench.acquire()
     bench.answer(bench.call(), "LOST")
-    assert len(bench.settle()) == 2 and ticket.accepted
+    assert [call.lane for call in bench.settle()] == ["end", "open", "waiting"] and ticket.accepted
 
 
 def test_the_memory_of_owners_is_limited(bench):
@@ -537,7 +537,7 @@ def test_a_lock_whose_caller_is_gone_is_released_instead_of_renewed(bench):
 def test_a_failed_release_is_logged_and_retried_for_a_limited_time(bench, ttl, limit):
     done = bench.release(bench.hold(ttl=ttl))
     bench.fail_until(lambda: done)
-    assert done == [0.2] and "could not be released" in bench.log[-1]
+    assert done == [0.1] and "could not be released" in bench.log[-1]
     bench.fail_until(bench.scheduler.is_idle)
     assert bench.now == limit and "giving up" in bench.log[-1]
 

@@ -93,7 +93,7 @@ describe("order", () => {
     const simulation = new Simulation();
     const call = queue(simulation, ["a", "a", "a"], seats);
     simulation.answer(call, waiting("1"), { state: "LOST", ticket: "2" }, waiting("3"));
-    assert.deepEqual(simulation.take().map(itemsOf), [["CANCEL 3", "0", "0"], ["1"]]);
+    assert.deepEqual(simulation.take().map(itemsOf), [["CANCEL 3", "CANCEL 2", "0", "0"], ["1"]]);
   });
 
   test("a grant is given back if an earlier caller must have lost its place", () => {

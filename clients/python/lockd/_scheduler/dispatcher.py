@@ -202,7 +202,8 @@ class Dispatcher:
 
     def may_be_passed_over(self, ticket: Ticket) -> bool:
         """Returns whether the servers are asked to drop the waiter if this client has hung up when its turn comes."""
-        return ticket.id != NO_ID and ticket.request.wait != 0 and not ticket.wait.was_lost
+        may_queue = ticket.id != NO_ID and not ticket.token and ticket.request.wait != 0
+        return may_queue and not ticket.wait.was_lost
 
 
 def _lane(ticket: Ticket, can_detach: bool) -> Lane:
