@@ -23,8 +23,8 @@ var (
 )
 
 // StaleError reports that a token is lower than one that the resource has already seen. The lock has since been granted
-// to another client, and the client with this token must stop. If every holder is refused, the mark comes from an
-// earlier lockd cluster: a new cluster starts at token 1 unless it is bootstrapped with --above.
+// to another client, and the client with this token must stop. If every holder is refused, the mark comes from
+// another lockd cluster: see "stale fencing token, for every holder" in docs/troubleshooting.md.
 type StaleError struct {
 	Resource string
 	Token    Token // the token that was presented
@@ -33,8 +33,8 @@ type StaleError struct {
 
 func (e *StaleError) Error() string {
 	return fmt.Sprintf("%v: resource %q has seen token %d, which is higher than %d "+
-		"(the lock was lost; or its cluster is new, and must be bootstrapped with --above %d)",
-		ErrStale, e.Resource, e.Highest, e.Token, e.Highest)
+		"(the lock was lost, or the higher token is from another cluster)",
+		ErrStale, e.Resource, e.Highest, e.Token)
 }
 
 // Unwrap returns ErrStale.

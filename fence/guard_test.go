@@ -44,7 +44,7 @@ func TestAHolderWhoLostTheLockIsRefused(t *testing.T) {
 		require.False(t, begun, "A wakes up and writes: its operation must not begin")
 		require.ErrorIs(t, err, ErrStale)
 		require.Equal(t, &StaleError{Resource: "report.pdf", Token: 34, Highest: 35}, err)
-		require.EqualError(t, err, `fence: stale fencing token: resource "report.pdf" has seen token 35, which is higher than 34 (the lock was lost; or its cluster is new, and must be bootstrapped with --above 35)`)
+		require.EqualError(t, err, `fence: stale fencing token: resource "report.pdf" has seen token 35, which is higher than 34 (the lock was lost, or the higher token is from another cluster)`)
 		require.NoError(t, present(guard, "report.pdf", 35), "B goes on with the same token")
 	})
 }

@@ -61,7 +61,7 @@ func TestALateRequestIsAnsweredWithTheHighestToken(t *testing.T) {
 	send := guarded(t, New(), store(&document))
 	require.Equal(t, answer{200, "", "one"}, send("GET", "/document", "", "34"), "A reads")
 	require.Equal(t, answer{200, "", "one"}, send("GET", "/document", "", "35"), "B reads")
-	require.Equal(t, answer{412, "35", `fence: stale fencing token: resource "/document" has seen token 35, which is higher than 34 (the lock was lost; or its cluster is new, and must be bootstrapped with --above 35)`},
+	require.Equal(t, answer{412, "35", `fence: stale fencing token: resource "/document" has seen token 35, which is higher than 34 (the lock was lost, or the higher token is from another cluster)`},
 		send("PUT", "/document", "one, A", "34"), "A's late write")
 	require.Equal(t, answer{200, "", "one, B"}, send("PUT", "/document", "one, B", "35"), "B writes what it made of its reading")
 	require.Equal(t, answer{200, "", "one, B"}, send("GET", "/elsewhere", "", "1"))

@@ -35,7 +35,7 @@ func newDev() *cobra.Command {
 	command := &cobra.Command{
 		Use: "dev", Short: "Run a local cluster of three members, to try lockd", Args: takes(),
 		Example: `lockd dev
-lockd dev --data ./cluster   # keeps locks and tokens across restarts`,
+lockd dev --data ./cluster   # keeps locks across restarts`,
 		Long: `Run a cluster of three members in this process. Only this machine can reach the cluster. The members serve gRPC
 on the base port, the base port + 10 and the base port + 20. Each member listens for the other members on its gRPC port
 + 1, and serves HTTP on its gRPC port + 2. Ctrl-C stops the cluster, and so does closing the terminal.`,

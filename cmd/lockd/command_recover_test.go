@@ -156,7 +156,7 @@ func TestASavedSnapshotIsRestored(t *testing.T) {
 	require.Greater(t, third.Above, max(first.Above, second.Above))
 
 	require.Greater(t, first.Above, about.TokenFloor, "so the preview of a second restore promises nothing about the first")
-	require.Contains(t, about.TokenWarning, "You also need --above if this same backup was restored before")
+	require.Contains(t, about.TokenWarning, "more than once since this backup was taken")
 	raised := readTold(t, restore("fourth", "--above", strconv.FormatUint(uint64(first.Above), 10)))
 	require.Greater(t, raised.TokenFloor, max(first.Above, second.Above))
 	require.LessOrEqual(t, raised.TokenFloor, third.Above)
@@ -186,16 +186,16 @@ func TestRecoveryPrintsWhatWillBeLost(t *testing.T) {
 	about.text(&out)
 	for _, said := range []string{
 		"/var/lib/lockd is the data of member 3 of the cluster c1, and can be read up to entry 1042.", "Not all of it can be read: a.segment is damaged (entries from 1043 on).",
-		"It was recovered before, as the cluster c0.", "WILL BE LOST: 12 sessions, 4 held locks, 7 waiters, and everything", "The highest token in this data is 311", "--above",
+		"It was recovered before, as the cluster c0.", "WILL BE LOST: 12 sessions, 4 held locks, 7 waiters, and everything", "No token in this data is above 311", "--above",
 		"No address is known of the members 1, 4.", "--members 1=HOST:PORT", "OLD LEASES MAY STILL RUN", "calls for 1m30s",
-		"drawn at --confirm", "only if no cluster has granted a token above 18014398509481984.", "copy of this directory was recovered before",
+		"by this machine's clock", "only if no cluster has granted a token above 18014398509481984.", "since this directory was last used",
 	} {
 		require.Contains(t, out.String(), said)
 	}
 	out.Reset()
 	about.New = &newClusterReport{Cluster: "c2", Above: 1 << 53, Directories: []string{"/new/1", "/new/2"}}
 	about.text(&out)
-	require.Contains(t, out.String(), "The new cluster is c2. Its tokens are above 9007199254740992. They begin at 9007199254740993.")
+	require.Contains(t, out.String(), "The new cluster is c2. Its tokens are above 9007199254740992.\n")
 	require.Contains(t, out.String(), "add --above with the highest token that you know of")
 	require.Contains(t, out.String(), "-exec mv -t /var/lib/lockd.old {} +' &&\n    scp -p /new/1/* root@HOST-1:/var/lib/lockd/ &&\n", "the files, because a mount point can't be replaced")
 	require.Contains(t, out.String(), "mkdir /var/lib/lockd.old && systemctl stop lockd", "a repeat must fail before it stops a member")

@@ -42,7 +42,7 @@ do only what the members' access.yaml allows. The command contacts no machine, a
 	into := flags.String("into", clusterName, "`directory` to write to")
 	base := flags.Uint16("base-port", devBasePort, "gRPC `port` of each member; this port + 1 is for traffic between members, and this port + 2 for HTTP")
 	extra := addAddressListFlag(flags, "extra-hosts", nil, "further `hosts` to name in every member's certificate, such as the host of a load balancer")
-	awaitInit := flags.Bool("await-init", false, "make members with empty data directories wait for lockd init; without this flag, members that have all lost their data bootstrap a new cluster, whose tokens restart at 1; recommended")
+	awaitInit := flags.Bool("await-init", false, "make members with empty data directories wait for lockd init; without this flag, members that have all lost their data bootstrap a new cluster, which grants held locks again; recommended")
 	command.RunE = func(command *cobra.Command, arguments []string) (err error) {
 		plan := clusterPlan{directory: *into, basePort: int(*base), lifetime: days.lifetime(), awaitInit: *awaitInit}
 		if plan.hosts, err = parseHosts(arguments); err != nil {

@@ -118,7 +118,7 @@ func (a *aboveFlag) Set(text string) error {
 func addAboveFlag(flags *pflag.FlagSet) *lockfsm.Token {
 	var token lockfsm.Token
 	flags.Var((*aboveFlag)(&token), "above",
-		"any `token` of an earlier cluster; the new cluster's tokens will be higher than all tokens of that cluster")
+		"any `token` of an earlier cluster; the new cluster's tokens will be higher than all tokens of that cluster. Needed if those were above 2^53, as after a recovery, or ahead of the clock")
 	return &token
 }
 

@@ -31,7 +31,7 @@ containers:
 {{- toJson $jobs }}
 {{- end }}
 
-{{/* The name of a Job whose cluster's tokens a bootstrap with this value of above would repeat, if there is one. */}}
+{{/* The name of a Job that a bootstrap with this value of above would repeat, if there is one. */}}
 {{- define "lockd.earlierInit" -}}
 {{- $above := .Values.above | default "0" }}
 {{- range include "lockd.initJobs" . | fromJsonArray }}
@@ -54,7 +54,7 @@ metadata:
     lockd/above: {{ .Values.above | default "0" | quote }}
   annotations:
     # The finished Job is the record of the bootstrap, so it is kept and has no TTL. Otherwise a rollback, or an upgrade
-    # that inherits bootstrap=true, would bootstrap emptied members again, with tokens that were already granted.
+    # that inherits bootstrap=true, would bootstrap emptied members again, which would then grant held locks.
     helm.sh/resource-policy: keep
 spec:
   backoffLimit: 3

@@ -67,7 +67,7 @@
 {{- else }}
   {{- $earlier := include "lockd.earlierInit" . }}
   {{- if and $earlier (not (include "lockd.existingClaims" (list .Release 1 7))) }}
-    {{- fail (printf "an earlier release has bootstrapped a cluster here, and a new one would repeat its tokens. Set above to a token of the cluster that was lost last or, if no resource has seen any, run: kubectl delete --namespace %s job %s" .Release.Namespace $earlier) }}
+    {{- fail (printf "an earlier release has bootstrapped a cluster here, and a new one would grant its locks again. When their leases are over, set above to a token of the cluster that was lost last or, if its tokens were below 2^53, run: kubectl delete --namespace %s job %s" .Release.Namespace $earlier) }}
   {{- end }}
   {{- with include "lockd.existingClaims" (list .Release (add1 $wanted) 7) }}
     {{- fail (printf "an earlier release had more members, which may still be voters: set replicas to their number or, if they were removed, delete the claims%s" .) }}

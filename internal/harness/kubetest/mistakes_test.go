@@ -51,12 +51,12 @@ func (r *release) reinstall() {
 func (r *release) reinstallWithoutClaims() {
 	require.NoError(r, r.helmWithoutChart("uninstall"))
 	r.kubectl("delete pvc --selector=app.kubernetes.io/instance=lockd")
-	require.ErrorContains(r, r.helm("install", "--set=bootstrap=true"), "would repeat its tokens")
+	require.ErrorContains(r, r.helm("install", "--set=bootstrap=true"), "would grant its locks again")
 	r.kubectl("delete pvc,job --selector=app.kubernetes.io/name=lockd,app.kubernetes.io/instance=lockd")
 	r.installAfterAMistake()
 	require.NoError(r, r.helmWithoutChart("uninstall"))
 	r.kubectl("delete pvc --selector=app.kubernetes.io/instance=lockd")
-	require.ErrorContains(r, r.helm("install", "--set=bootstrap=true"), "would repeat its tokens", "above was forgotten")
+	require.ErrorContains(r, r.helm("install", "--set=bootstrap=true"), "would grant its locks again", "above was forgotten")
 }
 
 // installAfterAMistake leaves a pending Job with a wrong token, which must not compete with the right one.

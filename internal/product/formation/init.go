@@ -20,7 +20,7 @@ import (
 
 // errAwaitsInit is the state of a member that is held back, and would be ready to bootstrap a cluster.
 var errAwaitsInit = errors.New("the cluster is not formed: all initial members are empty, and wait for lockd init. " +
-	"If an earlier cluster has granted tokens, pass one of them as --above, or restore a backup instead")
+	"If an earlier cluster has granted tokens above 2^53, pass one of them as --above, or restore a backup instead")
 
 // earlierClusterError is the state of a member that is held back, and would refuse an Init.
 func (f *Formation) earlierClusterError() error {
