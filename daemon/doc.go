@@ -88,8 +88,9 @@
 // The new cluster has another ID and new incarnations, so that members of the old cluster are refused. It also has a
 // new epoch, so that no token, session or place in a queue occurs twice. The old data directory is marked as retired.
 // This keeps the old member from starting, and tells the next recovery from that directory which epoch is taken.
-// Recoveries from different directories or snapshots know nothing of each other: the operator must pass a token of the
-// first new cluster to the second recovery (Recovery.Above).
+// Recoveries from different directories or snapshots know nothing of each other. Within one generation, the wall clock
+// orders their tokens (lockfsm.Floor). If the data is two recoveries old, the operator must pass a token of the latest
+// cluster (Recovery.Above).
 //
 // # What is left out
 //

@@ -12,9 +12,10 @@
 // # Sessions
 //
 // A session holds locks and waits for locks. Open creates a session with a TTL. Renew sets the session's deadline to
-// one full TTL after the entry's time. A session ends in two ways only:
+// one full TTL after the entry's time. A session ends in three ways only:
 //
-//   - by Close, or
+//   - by Close,
+//   - with the release of its last lock, if a Detach has made it outlive its process (detach.go), or
 //   - by Expire, which the leader proposes when it sees that the session's deadline has passed. The Expire names that
 //     deadline. If a renewal came before the Expire in the log, the session has a new deadline, and the Expire does
 //     nothing. It also does nothing if the entry's time is before the deadline.
@@ -47,6 +48,9 @@
 // the machine never reissues a token, a session ID or a waiter's ID (its place, see below) of the old cluster. If
 // clients of the old cluster return, their sessions are unknown and their tokens are stale. The choice of the epoch
 // does not depend on which locks the old machine held, or on whether its last entries were committed.
+//
+// Tokens are not consecutive. From cluster version 12 on, each Stamp command raises the counter to a floor that follows
+// the leader's wall clock, so that tokens also rise in a cluster that has forgotten its last ones (floor.go).
 //
 // A free lock is granted at once. If the lock is held, an Acquire with NoWait is answered with Busy, and any other
 // Acquire joins the end of the queue. Locks are not reentrant: a second Acquire by the holder's session queues as well,
@@ -226,8 +230,8 @@
 // in the form of events.
 //
 // Each event has a time of day, which is the time in the last Stamp command plus the cluster time that has passed
-// since. So every replica, and every replay of the log, gives an event the same time. No decision of the machine
-// depends on the time of day.
+// since. So every replica, and every replay of the log, gives an event the same time. Only the floor of the tokens
+// depends on the time of day; no order and no deadline does.
 //
 // # Versions
 //

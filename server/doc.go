@@ -54,6 +54,10 @@
 // (expiry.go). It does so only on a Timeout, which the shell steps after all other input. So a renewal that waited in a
 // socket while the process was stopped is read before its session could expire.
 //
+// The wall clock enters the log only in Stamp commands (stamp.go), which date the events and raise the floor of the
+// tokens. The leader proposes one before the first command of its term, when its clock has moved against cluster time,
+// and before a command that may grant a lock if the last Stamp is ten seconds old.
+//
 // # Versions
 //
 // The leader writes commands in the version in force. It raises that version by an Upgrade entry when every member has
