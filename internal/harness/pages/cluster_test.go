@@ -129,6 +129,16 @@ func (c cluster) lockd(arguments ...string) *exec.Cmd {
 	return command
 }
 
+// latestToken returns the token of the latest grant of a lock, from the lock's history.
+func (c cluster) latestToken(t *testing.T, name string) (token uint64) {
+	history, err := c.lockd("history", name).Output()
+	require.NoError(t, err)
+	_, rows, _ := strings.Cut(string(history), "\n")
+	_, err = fmt.Sscan(rows, &token)
+	require.NoError(t, err, "%s", history)
+	return token
+}
+
 // cleanEnvironment has this tree's lockd on the PATH, and no setting that could lead to the user's own cluster.
 func cleanEnvironment() (environment []string) {
 	for _, variable := range os.Environ() {

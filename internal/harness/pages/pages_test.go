@@ -7,6 +7,7 @@ package pages_test
 import (
 	"bytes"
 	"database/sql"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -31,7 +32,8 @@ import (
 
 func TestGo(t *testing.T) {
 	onBothClusters(t, func(t *testing.T, c cluster) {
-		require.Equal(t, "my token is 1\n", setUp(t, c, "go.md").output(t))
+		printed := setUp(t, c, "go.md").output(t)
+		require.Equal(t, fmt.Sprintf("my token is %d\n", c.latestToken(t, "app/video/17")), printed)
 	})
 }
 
@@ -68,7 +70,7 @@ func TestSQL(t *testing.T) {
 	require.NoError(t, err)
 	defer db.Close()
 	onBothClusters(t, func(t *testing.T, c cluster) {
-		_, err := db.Exec("DROP TABLE IF EXISTS fence, account") // each cluster begins with token 1
+		_, err := db.Exec("DROP TABLE IF EXISTS account") // the marks stay: the second cluster's tokens must exceed them
 		require.NoError(t, err)
 		p := setUp(t, c, "sql.md")
 		p.environment = []string{"DATABASE_URL=" + database}

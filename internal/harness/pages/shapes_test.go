@@ -60,10 +60,16 @@ func TestShapes(t *testing.T) {
 					return p.output(t)
 				}
 				require.NoError(t, c.lockd("acquire", "--ttl", "1h", "--seats", "5", "app/encoders").Run())
-				require.NoError(t, c.lockd("acquire", "--ttl", "1h", "--shared", "app/catalog").Run())
-				require.Equal(t, "seat 2, token 3\n", run("Semaphores"))
-				require.Equal(t, "token 2\n", run("Shared locks"))
-				require.Equal(t, "tokens 5 4\n", run("Several locks"))
+				reader, err := c.lockd("acquire", "--quiet", "--ttl", "1h", "--shared", "app/catalog").Output()
+				require.NoError(t, err)
+
+				printed := run("Semaphores")
+				require.Equal(t, fmt.Sprintf("seat 2, token %d\n", c.latestToken(t, "app/encoders")), printed)
+				require.Equal(t, "token "+string(reader), run("Shared locks"))
+				printed = run("Several locks")
+				first, second := c.latestToken(t, "app/accounts/7"), c.latestToken(t, "app/accounts/3")
+				require.Equal(t, fmt.Sprintf("tokens %d %d\n", first, second), printed)
+				require.Greater(t, first, second, "a set is acquired in the order of its names")
 			})
 		})
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"lockd/internal/harness/testbed"
@@ -138,12 +139,17 @@ func typeIn(t *testing.T, steps []step, directory string, environment []string) 
 
 func compare(t *testing.T, steps []step, output string) {
 	printed := strings.Split(output, endOfStep)
+	var tokens []tokenPair
 	for i, s := range steps {
 		require.Less(t, i+1, len(printed), "this has failed:\n%s\n%s", s.command, printed[i])
 		if s.shown && !matches(s.prints, printed[i]) {
 			t.Errorf("$ %s%s\nbut the page shows:%s", s.command, printed[i], s.prints)
 		}
+		pairs, err := pairTokens(s.prints, printed[i])
+		assert.NoError(t, err, "$ %s%s", s.command, printed[i])
+		tokens = append(tokens, pairs...)
 	}
+	assert.NoError(t, checkOrder(tokens))
 }
 
 func matches(shown, printed string) bool {
