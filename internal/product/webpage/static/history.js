@@ -17,7 +17,8 @@ const MAX_PRESENT = 32;
 function line(grant, longest) {
   const duration = words.milliseconds(grant.duration);
   const waited = words.milliseconds(grant.waited);
-  const when = grant.grantedAt ? `${words.timeOfDay(Date.parse(grant.grantedAt))} · ` : "";
+  const when = grant.grantedAt ? [words.timeOfDay(Date.parse(grant.grantedAt))] : [];
+  if (waited > 0) when.push(`waited ${words.span(waited)}`);
   const bar = element("i", grant.revocation ? "danger" : words.toneOf(grant.cause));
   bar.style.width = `${Math.round((100 * duration) / longest)}%`;
   const measure = [element("span", "bar", bar), element("span", "time", words.span(duration))];
@@ -26,8 +27,8 @@ function line(grant, longest) {
     "grant",
     element("p", "", words.owner(grant), words.badge(grant.cause || (grant.revocation ? "revoked" : "held"))),
     element("p", "", ...words.identity(grant)),
-    element("p", "", element("span", "faint", when + words.grant(grant)), ...(grant.cause ? measure : [])),
-    ...(waited > 0 ? [element("p", "faint", `waited ${words.span(waited)}`)] : []),
+    element("p", "faint", words.grant(grant)),
+    element("p", "", element("span", "faint", when.join(" · ")), ...(grant.cause ? measure : [])),
     ...(grant.revocation ? [element("div", "why", ...words.revocation(grant.revocation))] : []),
   );
 }
