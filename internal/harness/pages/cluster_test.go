@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -129,14 +130,13 @@ func (c cluster) lockd(arguments ...string) *exec.Cmd {
 	return command
 }
 
-// latestToken returns the token of the latest grant of a lock, from the lock's history.
-func (c cluster) latestToken(t *testing.T, name string) (token uint64) {
+// latestToken returns the highest token in the history of a lock.
+func (c cluster) latestToken(t *testing.T, name string) uint64 {
 	history, err := c.lockd("history", name).Output()
 	require.NoError(t, err)
-	_, rows, _ := strings.Cut(string(history), "\n")
-	_, err = fmt.Sscan(rows, &token)
-	require.NoError(t, err, "%s", history)
-	return token
+	tokens := tokensIn(string(history), time.Now(), time.Hour)
+	require.NotEmpty(t, tokens, "%s", history)
+	return slices.Max(tokens)
 }
 
 // cleanEnvironment has this tree's lockd on the PATH, and no setting that could lead to the user's own cluster.
