@@ -46,17 +46,22 @@ type Grant struct {
 // the lock for longer, and Release to release it. Grab opens a session for the lock and renews it until Grab returns,
 // but not afterwards. The session ends with the release. If Grab fails, it gives the lock back; if no server answers
 // then, the lock expires within the TTL. Grab returns the same errors as NewSession and Lock.
-func (c *Client) Grab(ctx context.Context, name string, options GrabOptions) (Grant, error) {
+//
+// While Grab waits, its session has at most DefaultTTL. After a longer outage, it joins the queue again.
+func (c *Client) Grab(ctx context.Context, name string, options GrabOptions) (_ Grant, err error) {
+	observed := c.beginWait(ctx, name)
+	defer func() { observed.endWait(err) }()
 	for began, wait := time.Now(), options.Wait; ; {
-		opening := c.beginWait(ctx, name)
 		session, err := c.newGrabSession(ctx, options.TTL)
 		if err != nil {
-			opening.endWait(err) // otherwise the Mutex reports the wait
 			return Grant{}, err
 		}
 		grant, err := session.grab(ctx, name, options)
-		if !session.awaitRegrab(ctx, err) {
-			return grant, err
+		if err == nil {
+			return grant, nil
+		}
+		if err = session.awaitRegrab(ctx, err); err != nil {
+			return Grant{}, err
 		}
 		if wait > 0 {
 			options.Wait = max(wait-time.Since(began), time.Millisecond)
@@ -65,13 +70,12 @@ func (c *Client) Grab(ctx context.Context, name string, options GrabOptions) (Gr
 }
 
 // grab takes a lock in a session of newGrabSession, and gives the session up. If that fails, it closes the session.
-func (s *Session) grab(ctx context.Context, name string, options GrabOptions) (_ Grant, err error) {
-	mutex := s.Mutex(name, options.forMutex()...)
-	if options.Wait == Forever {
-		err = mutex.Lock(ctx)
-	} else {
-		err = mutex.LockWithin(ctx, options.Wait)
+func (s *Session) grab(ctx context.Context, name string, options GrabOptions) (Grant, error) {
+	mutex, wait := s.Mutex(name, options.forMutex()...), options.Wait
+	if wait != Forever {
+		wait = max(wait, lockfsm.NoWait)
 	}
+	err := mutex.acquireInOwnSession(ctx, wait)
 	grant := Grant{Name: name, Token: mutex.Token(), Session: s.ID(), Seat: mutex.Seat()}
 	if mutex.shape != lockfsm.Exclusive {
 		grant.Place = mutex.Place()

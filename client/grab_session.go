@@ -21,7 +21,8 @@ import (
 // it for that long. So it waits in a short session, which gets the grab's TTL by a Detach once the grant is known.
 
 // newGrabSession opens a session that Orphan detaches for ttl. Below cluster version 12 there is no Detach, and the
-// session has that TTL from the start.
+// session has that TTL from the start. The short session is opened in any case, because that finds a server which
+// answers, or reports why there is none.
 func (c *Client) newGrabSession(ctx context.Context, ttl time.Duration) (*Session, error) {
 	if err := refuseTTL(ttl); err != nil {
 		return nil, err
@@ -30,12 +31,14 @@ func (c *Client) newGrabSession(ctx context.Context, ttl time.Duration) (*Sessio
 	if err != nil {
 		return nil, err
 	}
+	c.guess.Store(c.lastHeard.Load()) // or the calls that follow could use up the caller's time at a silent endpoint
 	detaches, err := c.hasDetach(ctx)
 	if detaches {
 		s.grabTTL = ttl
 		return s, nil
 	}
-	if s.closeUnused(ctx); err != nil {
+	s.closeUnused(ctx)
+	if err != nil {
 		return nil, err
 	}
 	return c.NewSession(ctx, ttl)
@@ -62,11 +65,12 @@ func (c *Client) hasDetach(ctx context.Context) (bool, error) {
 	}
 }
 
-// unsupportedIfUnknown ends a call at the first member that is too old to know its method.
+// unsupportedIfUnknown ends a call at the first member that is too old to know its method, or at a proxy that does not
+// pass that method on.
 func unsupportedIfUnknown(invoke try) try {
 	return func(ctx context.Context, l *link) (server.Answer, wire.Address, bool, error) {
 		answer, leader, sent, err := invoke(ctx, l)
-		if status.Code(err) == codes.Unimplemented {
+		if code := status.Code(err); answer == nil && (code == codes.Unimplemented || code == codes.PermissionDenied) {
 			return lockfsm.Result{Status: lockfsm.Unsupported}, leader, sent, nil
 		}
 		return answer, leader, sent, err
@@ -90,15 +94,21 @@ func (s *Session) renewLast(ctx context.Context) error {
 	return err
 }
 
-// awaitRegrab reports whether a grab that has failed with err should begin again: its short session has expired in an
-// outage or a pause that the grab's own TTL outlasts. The servers may still have that session, and the next attempt
-// would find the lock busy with it. So awaitRegrab returns true only once they have ended it.
-func (s *Session) awaitRegrab(ctx context.Context, err error) bool {
-	if s.grabTTL <= DefaultTTL || !errors.Is(err, ErrLost) || errors.Is(err, ErrRevoked) || s.Err() != ErrLost {
-		return false
+// awaitRegrab takes the error of a grab, and returns the error for the caller. It returns nil if the grab should begin
+// again: its short session has expired in an outage or a pause that the grab's own TTL outlasts. The servers may still
+// have that session, and the next attempt would find the lock busy with it. So awaitRegrab waits until they have ended
+// it.
+func (s *Session) awaitRegrab(ctx context.Context, failure error) error {
+	if s.grabTTL <= DefaultTTL || !errors.Is(failure, ErrLost) || errors.Is(failure, ErrRevoked) || s.Err() != ErrLost {
+		return failure
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.grabTTL-DefaultTTL)
+	withinTTL, cancel := context.WithTimeout(ctx, s.grabTTL-DefaultTTL)
 	defer cancel()
-	_, err = s.client.ask(ctx, "close", fmt.Sprint(s.ID()), &lockdv1.CloseSessionRequest{Session: s.ID()})
-	return err == nil || errors.Is(err, ErrLost)
+	switch _, err := s.client.ask(withinTTL, opening, "", &lockdv1.CloseSessionRequest{Session: s.ID()}); {
+	case err == nil, errors.Is(err, ErrLost):
+		return nil
+	case hasEnded(ctx), errors.Is(err, ErrClosed):
+		return err
+	}
+	return failure
 }

@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"fmt"
+	"net"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -83,20 +84,64 @@ func TestAGrabThatVanishesInTheQueueBlocksTheLockOnlyBriefly(t *testing.T) {
 	})
 }
 
+// waitIntoOutage starts a grab of the lock a, and returns when the cluster has been down for a minute. outcome waits for
+// the grab, and returns what its observer was told.
+func waitIntoOutage(ctx context.Context, cluster *clienttest.Cluster) (outcome func() ([]string, error)) {
+	var observed []string
+	c := cluster.Client(client.WithObserver(func(_ context.Context, o client.Observation) { observed = append(observed, o.Outcome) }))
+	returned := make(chan error)
+	go func() {
+		_, err := c.Grab(ctx, "a", client.GrabOptions{TTL: time.Hour, Wait: 10 * time.Minute})
+		returned <- err
+	}()
+	<-time.After(time.Second)
+	cluster.Stop()
+	<-time.After(time.Minute)
+	return func() ([]string, error) {
+		err := <-returned
+		return observed, err
+	}
+}
+
 func TestAGrabWaitsThroughAnOutageThatItsTTLOutlasts(t *testing.T) {
 	withGrab(t, func(t *testing.T, cluster *clienttest.Cluster, c *client.Client, grant client.Grant) {
-		outcome := make(chan error)
-		go func() {
-			_, err := c.Grab(t.Context(), "a", client.GrabOptions{TTL: time.Hour, Wait: 10 * time.Minute})
-			outcome <- err
-		}()
-		<-time.After(time.Second)
-		cluster.Stop()
-		<-time.After(time.Minute)
+		outcome := waitIntoOutage(t.Context(), cluster)
 		cluster.Restart()
 		require.NoError(t, c.Release(t.Context(), "a", grant.Token))
-		require.NoError(t, <-outcome)
+		observed, err := outcome()
+		require.NoError(t, err)
+		require.Equal(t, []string{"granted"}, observed)
 		require.Equal(t, []time.Duration{time.Hour}, sessionsAt(t, c))
+	})
+}
+
+func TestAGrabThatIsCancelledInAnOutageSaysSo(t *testing.T) {
+	withGrab(t, func(t *testing.T, cluster *clienttest.Cluster, _ *client.Client, _ client.Grant) {
+		ctx, cancel := context.WithCancel(t.Context())
+		outcome := waitIntoOutage(ctx, cluster)
+		cancel()
+		observed, err := outcome()
+		require.ErrorIs(t, err, context.Canceled)
+		require.Equal(t, []string{"canceled"}, observed)
+	})
+}
+
+func TestASilentEndpointDoesNotHoldUpAGrab(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := clienttest.Start(t)
+		const silent = "127.0.0.9:1"
+		c, err := client.New(append([]string{silent}, cluster.Endpoints()...), client.WithDialer(func(ctx context.Context, address string) (net.Conn, error) {
+			if address == silent {
+				<-ctx.Done()
+			}
+			return cluster.Dial(ctx, address)
+		}))
+		require.NoError(t, err)
+		defer c.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		defer cancel()
+		_, err = c.Grab(ctx, "a", client.GrabOptions{TTL: time.Hour})
+		require.NoError(t, err)
 	})
 }
 
@@ -151,16 +196,18 @@ func TestAGrabTellsWhyItsLockWasLostBeforeItsDetach(t *testing.T) {
 	}
 }
 
-func TestAGrabHasItsTTLFromTheStartAtServersWithoutDetach(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := clienttest.Start(t).Client(aroundCalls(func(*lockdv1.DetachSessionRequest, func() error) error {
-			return status.Error(codes.Unimplemented, "unknown method DetachSession")
-		}))
-		began := time.Now()
-		grant, err := c.Grab(t.Context(), "a", client.GrabOptions{TTL: time.Hour})
-		require.NoError(t, err)
-		require.Less(t, time.Since(began), time.Second, "the refusal is not retried")
-		require.NoError(t, c.Release(t.Context(), "a", grant.Token))
-		require.Equal(t, []time.Duration{time.Hour}, sessionsAt(t, c))
-	})
+func TestAGrabHasItsTTLFromTheStartWhereDetachIsUnknownOrBlocked(t *testing.T) {
+	for _, code := range []codes.Code{codes.Unimplemented, codes.PermissionDenied} {
+		synctest.Test(t, func(t *testing.T) {
+			c := clienttest.Start(t).Client(aroundCalls(func(*lockdv1.DetachSessionRequest, func() error) error {
+				return status.Error(code, "not here")
+			}))
+			began := time.Now()
+			grant, err := c.Grab(t.Context(), "a", client.GrabOptions{TTL: time.Hour})
+			require.NoError(t, err)
+			require.Less(t, time.Since(began), time.Second, "the refusal is not retried")
+			require.NoError(t, c.Release(t.Context(), "a", grant.Token))
+			require.Equal(t, []time.Duration{time.Hour}, sessionsAt(t, c))
+		})
+	}
 }

@@ -66,7 +66,7 @@ class Package(unittest.TestCase):
     def test_stale_survives_pickling(self):
         stale = pickle.loads(pickle.dumps(fence.Stale("a", 34, 35)))
         self.assertEqual((stale.resource, stale.token, stale.mark), ("a", 34, 35))
-        self.assertIn("--above 35", str(stale))
+        self.assertIn("from another cluster", str(stale))
 
     def test_guards_refuse_what_is_no_client_or_connection(self):
         class Asynchronous:

@@ -100,7 +100,7 @@ func takeOnce(ctx, waiting context.Context, servers *serverFlags, request *lockR
 	if err != nil {
 		releaseUnused(request, reached, held.mutexes[0])
 		_ = closeSession(session, err) // if this fails, the session expires after its TTL
-		if hooks.AwaitRegrab(session, waiting, err) {
+		if err = hooks.AwaitRegrab(session, waiting, err); err == nil {
 			return nil, errRegrab
 		}
 		return nil, explainWait(err)

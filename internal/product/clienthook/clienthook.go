@@ -25,8 +25,9 @@ type Hooks[Client, Session, Option, MutexOption any] struct {
 	AwaitRoomForSet func(c *Client, ctx context.Context, size int, err error, retry int) error
 	// NewGrabSession opens a session as Grab does. It gets the TTL ttl only from Orphan.
 	NewGrabSession func(c *Client, ctx context.Context, ttl time.Duration) (*Session, error)
-	// AwaitRegrab reports whether a grab that has failed with err in such a session should begin again.
-	AwaitRegrab func(s *Session, ctx context.Context, err error) bool
+	// AwaitRegrab takes the error of a grab in such a session. It returns nil if the grab should begin again, and
+	// otherwise the error for the user.
+	AwaitRegrab func(s *Session, ctx context.Context, err error) error
 	// NoticeExpiry makes all sessions of a client read the clock now, instead of at their next timer. It returns the
 	// IDs of those that are lost or closed, and that the servers may still have. open is false if the client is closed,
 	// and so has forgotten its sessions.

@@ -11,7 +11,7 @@ class Stale(Error):
     def __init__(self, resource: object, token: int, mark: int) -> None:
         super().__init__(
             f"the token {token} is stale: {resource!r} has seen the token {mark} "
-            f"(the lock was lost; or its cluster is new, and must be bootstrapped with --above {mark})"
+            "(the lock was lost, or the higher token is from another cluster)"
         )
         self.resource = resource
         self.token = token
