@@ -12,6 +12,8 @@ import pytest
 
 import lockd
 from lockd._request import make_request
+from lockd._scheduler import releases
+from lockd._scheduler.spares import new_spare
 from lockd._scheduler.ticket import Ticket
 from test_proxy import proxied, proxy  # noqa: F401 - fixtures
 from test_support import HANG, Bench, Recorder, host, items, revoke, run_program
@@ -19,6 +21,7 @@ from test_support import HANG, Bench, Recorder, host, items, revoke, run_program
 HOUR = 3600
 CHECK = "/v1/sessions/0/detach"
 DETACH = rb"/v1/sessions/[1-9]\d*/detach"
+DENIAL = {"details": [{"reason": "INVALID", "denial": "FORBIDDEN"}]}
 
 # With real servers.
 
@@ -307,7 +310,7 @@ def test_a_grant_that_is_gone_is_not_offered(bench, status):
     assert isinstance(ticket.error, lockd.Unavailable) and not ticket.accepted
 
 
-@pytest.mark.parametrize(("status", "body", "seconds"), [(501, refusal("UNSUPPORTED"), 0), (404, "", 2)])
+@pytest.mark.parametrize(("status", "body", "seconds"), [(501, refusal("UNSUPPORTED"), 0), (404, "", 2), (403, "", 2)])
 def test_a_cluster_that_has_lost_the_call_gets_a_minimum_time(bench, status, body, seconds):
     ticket, call = until_detach(bench)
     while call.path != "/v2/hold":
@@ -327,3 +330,76 @@ def test_a_ticket_is_renewed_while_its_detach_waits_for_others(bench):
     bench.answer(bench.call())
     assert len(bench.calls()) == 15
     assert tickets[-1].id in [item["ticket"] for item in items(bench.next_call())]
+
+
+def test_the_fallback_waits_for_the_end_of_the_old_ticket(bench):
+    ticket, call = until_detach(bench)
+    bench.respond(call, 501, refusal("UNSUPPORTED"))
+    bench.time_out(bench.call())
+    cancel = bench.next_call()
+    assert items(cancel)[0]["action"] == "CANCEL" and bench.now > 1
+    bench.answer(cancel)
+    bench.settle()
+    assert ticket.accepted
+
+
+def test_a_401_ends_the_release_of_a_grab_without_a_grant_after_its_short_ttl(bench):
+    ticket = start(bench, wait=None)
+    bench.respond(bench.call(), 404, refusal("UNKNOWN_SESSION"))
+    bench.answer(bench.call())
+    bench.fail_until(lambda: ticket.phase == "ended", 401)
+    assert round(bench.now) == 12
+
+
+def test_a_401_does_not_end_the_release_of_a_discarded_id_that_may_be_detached(bench):
+    _, call = until_detach(bench)
+    bench.respond(call, 400, refusal("STALE_TOKEN"))
+    bench.answer(bench.call(), "LOST", revocation={"by": "ana"})
+    bench.fail_until(lambda: bench.now > 70 or bench.scheduler.is_idle(), 401)
+    assert items(bench.next_call())[0]["action"] == "CANCEL"
+
+
+def test_a_grab_that_is_interrupted_after_the_hand_over_is_released(bench):
+    ticket, call = until_detach(bench)
+    bench.respond(call, 200, {"status": "OK"})
+    bench.scheduler.hand_over(ticket, bench.now)
+    bench.release(ticket)
+    assert [item["ticket"] for item in items(bench.call()) if "action" in item] == [ticket.id]
+
+
+@pytest.mark.parametrize(
+    ("status", "body", "error", "seconds"),
+    [(503, "", lockd.Unavailable, 30), (400, "", lockd.Error, 2), (403, DENIAL, lockd.Denied, 2)],
+)
+def test_a_detach_that_keeps_failing_ends_the_grab_although_renewals_succeed(bench, status, body, error, seconds):
+    ticket, call = until_detach(bench, wait=None)
+    bench.respond(call, status, body)
+    while not ticket.caller.woken and bench.now < 60:
+        for call in bench.next_calls():
+            if call.path == "/v2/hold":
+                bench.answer(call)
+            else:
+                bench.respond(call, status, body)
+    assert type(ticket.error) is error and round(bench.now) == seconds
+
+
+def test_a_grab_that_asks_again_keeps_its_id_although_there_is_a_spare(bench):
+    ticket, call = until_detach(bench)
+    id = ticket.id
+    releases.keep_or_release(bench.scheduler._context, new_spare(ticket.request), "7")
+    bench.respond(call, 400, refusal("STALE_TOKEN"))
+    assert items(bench.call())[0]["ticket"] == id
+
+
+def test_a_grab_that_its_caller_has_taken_is_not_reported_as_lost(bench):
+    ticket, call = until_detach(bench)
+    bench.respond(call, 200, {"status": "OK"})
+    bench.answer(bench.next_call(), "LOST")
+    assert ticket.accepted and not ticket.caller.losses and bench.scheduler.is_idle()
+
+
+def test_a_detach_that_is_answered_after_the_lease_is_not_offered(bench):
+    ticket, call = until_detach(bench)
+    bench.now = 11
+    bench.respond(call, 200, {"status": "OK"})
+    assert not ticket.caller.woken and items(bench.call())[0]["ticket"] == ticket.id

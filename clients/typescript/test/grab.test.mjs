@@ -150,10 +150,10 @@ describe("on a fake clock", () => {
     return { simulation, id, call: simulation.one() };
   }
 
-  function failUntil(simulation, condition) {
+  function failUntil(simulation, condition, status = 503) {
     while (!condition()) {
       simulation.pass(10, () => {
-        for (const call of simulation.take()) simulation.reply(call, { status: 503 });
+        for (const call of simulation.take()) simulation.reply(call, { status });
       });
     }
   }
@@ -247,7 +247,7 @@ describe("on a fake clock", () => {
   });
 
   test("a cluster that has lost the call gets a minimum time", () => {
-    for (const reply of [refusal(501, "UNSUPPORTED"), { status: 404 }]) {
+    for (const reply of [refusal(501, "UNSUPPORTED"), { status: 404 }, { status: 403 }]) {
       const { simulation, id, call } = untilDetach();
       let next = call;
       for (; !next.tickets; next = simulation.next()) simulation.reply(next, reply);
@@ -259,6 +259,62 @@ describe("on a fake clock", () => {
       grab(simulation);
       assert.equal(simulation.one().path, CHECK);
     }
+  });
+
+  test("a 401 ends the release of a grab without a grant after its short TTL", () => {
+    const simulation = new Simulation();
+    grab(simulation, "a", Infinity);
+    simulation.reply(simulation.one(), refusal(404, "UNKNOWN_SESSION"));
+    simulation.decide(simulation.one());
+    failUntil(simulation, () => simulation.clock.at > 13_000, 401);
+    assert.throws(() => simulation.next(), /no call is coming/);
+  });
+
+  test("a 401 does not end the release of a discarded ticket that may be detached", () => {
+    const { simulation, call } = untilDetach();
+    simulation.reply(call, refusal(400, "STALE_TOKEN"));
+    simulation.answer(simulation.one(), { state: "LOST", ticket: "1", revocation: { by: "ana" } });
+    failUntil(simulation, () => simulation.clock.at > 70_000, 401);
+    assert.deepEqual(simulation.next().tickets, [{ action: "CANCEL", ticket: "1" }]);
+  });
+
+  test("a detach that keeps failing ends the grab, although renewals succeed", () => {
+    for (const [reply, code, seconds] of [
+      [{ status: 503 }, "unavailable", 30],
+      [{ status: 400 }, "refused", 2],
+      [{ status: 403, json: { details: [{ reason: "INVALID", denial: "FORBIDDEN" }] } }, "refused", 2],
+    ]) {
+      const { simulation, id, call } = untilDetach(Infinity);
+      simulation.reply(call, reply);
+      while (!simulation.news(id, "ended") && simulation.clock.at < 60_000) {
+        const next = simulation.next();
+        if (next.tickets) simulation.decide(next);
+        else simulation.reply(next, reply);
+      }
+      assert.equal(simulation.news(id, "ended")?.problem.code, code);
+      assert.equal(Math.round(simulation.clock.at / 1000), seconds);
+    }
+  });
+
+  test("the answer to the detach of a cancelled grab is ignored", () => {
+    const { simulation, id, call } = untilDetach();
+    simulation.command("cancel", id);
+    simulation.serve();
+    simulation.reply(call, { status: 503 });
+    assert.throws(() => simulation.next(), /no call is coming/);
+  });
+
+  test("a grab whose first offer was withdrawn can be cancelled during its next detach", () => {
+    const { simulation, id, call } = untilDetach(Infinity);
+    simulation.isBlocked = true;
+    simulation.reply(call, DETACHED);
+    simulation.pass(20_000, () => simulation.serve());
+    simulation.command("resume");
+    simulation.decide(simulation.one());
+    simulation.decide(simulation.one());
+    assert.match(simulation.one().path, DETACH);
+    simulation.command("cancel", id);
+    assert.deepEqual(simulation.one().tickets, [{ action: "CANCEL", ticket: "2" }]);
   });
 
   test("a ticket is renewed while its detach waits for others", () => {

@@ -45,6 +45,7 @@ def _use_minimum_time(ticket: Ticket) -> None:
 def start_detach(context: Context, ticket: Ticket) -> None:
     """A grant at the last moment of a limited wait still gets the time for a failover."""
     ticket.wait.detaches += 1
+    ticket.place.may_be_detached = True
     ticket.offer_ends = max(ticket.wait.limit_at, context.now + MAX_TRY_TIME)
     context.detaches.submit(ticket, Detach())
 
@@ -72,9 +73,10 @@ def _failed(context: Context, call: DetachCall, failure: Failure) -> None:
     detach.failed_at = min(detach.failed_at, context.now)
     detach.refused_at = min(detach.refused_at, context.now) if failure.is_final else math.inf
     is_refused = context.now >= detach.refused_at + REFUSAL_PATIENCE
+    is_blocked = failure.status in (404, 405, 501) or (failure.status == 403 and not failure.cause)
     if failure.cause in ("UNKNOWN_SESSION", "STALE_TOKEN"):
         ask_again(context, ticket, "it was lost or revoked")
-    elif failure.cause == "UNSUPPORTED" or (is_refused and failure.status in (404, 405, 501)):
+    elif failure.cause == "UNSUPPORTED" or (is_refused and is_blocked):
         _fall_back(context, ticket)
     elif is_refused:
         ticket.take_back()
@@ -106,6 +108,7 @@ def _fall_back(context: Context, ticket: Ticket) -> None:
     context.dispatcher.can_detach = False
     _take_back(context, ticket)
     discarded = order.discard_id(context, ticket)
+    context.delays.cancel(discarded)  # or it would call `rejoin` after a second, even without an answer
     _use_minimum_time(ticket)
     place = ticket.place
 

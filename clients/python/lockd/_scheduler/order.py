@@ -46,6 +46,7 @@ def discard_id(context: Context, ticket: Ticket) -> Ticket:
     """
     discarded = Ticket(ticket.request)
     discarded.id, discarded.place.has_asked = ticket.id, ticket.place.has_asked
+    discarded.place.may_be_detached = ticket.place.may_be_detached
     releases.start(context, discarded)
     context.stop_calling(ticket)
     context.delays.cancel(ticket)

@@ -25,7 +25,7 @@ def start(context: Context, ticket: Ticket, event: str = "release") -> None:
         forget(context, ticket)
         return
     context.stop_calling(ticket)
-    ttl = ticket.request.grab_ttl or ticket.request.ttl  # even a detach without an answer may have been executed
+    ttl = ticket.request.grab_ttl if ticket.place.may_be_detached else ticket.request.ttl
     ticket.item, ticket.expires_at = "", context.now + ttl
     ticket.outage.failures, ticket.outage.limit = context.members.failures, ""
     lane = context.dispatcher.submit(ticket)

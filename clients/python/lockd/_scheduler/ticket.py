@@ -89,6 +89,7 @@ class Place:
 
     tries_spare = False  # the ID is that of a spare, and the servers have not answered it yet
     has_asked = False  # it may have a place or a grant
+    may_be_detached = False  # a detach was started. Even one without an answer may have been executed
     is_queued = False  # the last call has found it in the servers' queue
     is_behind = False  # another waiter of the client will be granted the lock first
     lapses_at = math.inf  # from then on, the servers may have ended the wait before a call reaches them

@@ -51,6 +51,8 @@ export class Claim implements Claimant, Job {
   /** While this is set, the grant of a grab is not offered yet. */
   #detach: Detach | undefined;
   #detachAttempts = 0;
+  /** The last ticket for which a detach was started. */
+  #detachTicket: string | undefined;
   #countsAsHolder = false;
   #wasRenewed = false;
   /** Why the last renewal failed, if the servers deferred it. */
@@ -92,6 +94,10 @@ export class Claim implements Claimant, Job {
   handOver(): void {
     this.#stopCalling("ending");
     this.#reportEnd();
+  }
+
+  mayBeDetached(ticket: string): boolean {
+    return ticket === this.#detachTicket;
   }
 
   useMinimumTime(): void {
@@ -165,6 +171,7 @@ export class Claim implements Claimant, Job {
   #startDetach(grant: Answer, ttlMs: number): void {
     const { agenda, now } = this.#context;
     this.#detachAttempts++;
+    this.#detachTicket = grant.ticket;
     this.#detach = this.services.detaches.start(grant.ticket, ttlMs, (outcome) => this.#endDetach(grant, outcome));
     if (this.limitAt < Infinity) agenda.set(this.#handover, Math.max(this.limitAt, now.steady + MAX_TRY_MS));
   }
@@ -207,7 +214,7 @@ export class Claim implements Claimant, Job {
     services.detachCheck.canDetach = false;
     this.#stopCalling("withdrawn");
     this.ticket = NONE;
-    services.releases.start({ ticket, request, unreported: true, onSettled: () => this.resume() });
+    services.releases.start({ ticket, request, unreported: true, mayBeDetached: true, onSettled: () => this.resume() });
     this.useMinimumTime();
   }
 
@@ -338,13 +345,14 @@ export class Claim implements Claimant, Job {
   }
 
   /** Ends the ticket, if there is one, and then lets the next waiter ask. */
-  #stop(next: State, { unreported, matters, isAwaited }: Manner): void {
+  #stop(next: State, manner: Manner): void {
     const onSettled = next === "ending" ? () => this.#reportEnd() : undefined;
     const ticket = this.#waiter?.ticket ?? this.ticket;
+    const mayBeDetached = this.mayBeDetached(ticket);
     this.#stopCalling(next);
     this.ticket = NONE;
     if (ticket === NONE) onSettled?.();
-    else this.services.releases.start({ ticket, request: this.request, unreported, matters, isAwaited, onSettled });
+    else this.services.releases.start({ ticket, request: this.request, ...manner, mayBeDetached, onSettled });
     this.#stopWaiting();
   }
 

@@ -110,9 +110,10 @@ function noteFailure(detach: Detach, reply: Reply, now: number): DetachOutcome |
   detach.failedAt = Math.min(detach.failedAt, now);
   detach.refusedAt = kind === "refusal" ? Math.min(detach.refusedAt, now) : Infinity;
   const isRefused = now >= detach.refusedAt + REFUSAL_PATIENCE_MS;
+  const isBlocked = [404, 405, 501].includes(reply.status) || (reply.status === 403 && !cause);
   if (cause === "UNKNOWN_SESSION" || cause === "STALE_TOKEN")
     return { type: "failed", reason: "it was lost or revoked" };
-  if (cause === "UNSUPPORTED" || (isRefused && [404, 405, 501].includes(reply.status))) return { type: "unsupported" };
+  if (cause === "UNSUPPORTED" || (isRefused && isBlocked)) return { type: "unsupported" };
   if (isRefused) return { type: "refused", problem: { code: "refused", detail: message, denied: Boolean(denial) } };
   return now >= detach.failedAt + PATIENCE_MS ? { type: "failed", reason: message } : undefined;
 }

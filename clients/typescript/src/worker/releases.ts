@@ -14,6 +14,8 @@ export interface Ending {
   request: Pick<Request, "name" | "names" | "ttlMs" | "grabTtlMs">;
   /** The ticket may have asked, and its caller has got no grant. The servers count that, and keep no minimum time. */
   unreported?: boolean;
+  /** A detach of the ticket was started. Even one without an answer may have been executed. */
+  mayBeDetached?: boolean;
   /** The ticket may be blocking others, so a failure deserves a warning. */
   matters?: boolean;
   /** Its caller has had the lock, and others of the client wait for it. */
@@ -65,8 +67,7 @@ class Release implements Job {
     private readonly onDone: () => void,
   ) {
     this.#outage = new Outage(context.members);
-    // Even a detach without an answer may have been executed.
-    const ttlMs = ending.request.grabTtlMs ?? ending.request.ttlMs;
+    const ttlMs = (ending.mayBeDetached && ending.request.grabTtlMs) || ending.request.ttlMs;
     this.#expiresAt = context.now.steady + ttlMs;
     context.agenda.set(this.#deadline, context.now.steady + Math.min(ttlMs, MAX_RETRY_TIME_MS));
     dispatcher.submit(this, "prompt");

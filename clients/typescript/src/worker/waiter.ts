@@ -63,6 +63,8 @@ export interface Claimant {
   readonly wasBusy: boolean;
   /** It has lost a place, so it is not passed over again: on a bad link it could starve. */
   wasLost: boolean;
+  /** Returns whether a detach of the ticket was started. */
+  mayBeDetached(ticket: string): boolean;
   /** Returns false if the answer has come too late to be reported. */
   grant(answer: Answer, sent: Instant): boolean;
   refuseAsBusy(): void;
@@ -348,7 +350,8 @@ export class Waiter implements Job {
   /** Ends the ticket at the servers, while the caller goes on waiting. */
   #discardTicket(): void {
     const { ticket, request, hasAsked } = this;
-    if (ticket !== NONE) this.services.releases.start({ ticket, request, unreported: hasAsked });
+    const mayBeDetached = this.claim.mayBeDetached(ticket);
+    if (ticket !== NONE) this.services.releases.start({ ticket, request, unreported: hasAsked, mayBeDetached });
     this.#leaveQueue();
     this.ticket = NONE;
     this.#token = NONE;
