@@ -83,6 +83,9 @@ func (s *Session) renewLast(ctx context.Context) error {
 	if s.grabTTL == 0 {
 		return c.Renew(ctx, s.ID())
 	}
+	if s.detachOnStream(ctx) {
+		return nil
+	}
 	_, err := c.askOperations(ctx, "detach", fmt.Sprint(s.ID()), &lockdv1.DetachSessionRequest{Session: s.ID(), Ttl: durationpb.New(s.grabTTL)})
 	refusal, refused := errors.AsType[*RefusedError](err)
 	switch {
@@ -92,6 +95,27 @@ func (s *Session) renewLast(ctx context.Context) error {
 		return cmp.Or(c.Renew(ctx, s.ID()), ErrReleasedByOthers) // the renewal tells of a revocation
 	}
 	return err
+}
+
+// detachOnStream tries the Detach once on the stream that has just brought the grant, which takes half the time of a
+// unary call. It reports whether that has succeeded. A Detach is idempotent, so the unary call can follow any failure.
+func (s *Session) detachOnStream(ctx context.Context) bool {
+	if len(s.client.settings.dialing) > 0 { // the user's interceptors would not see the call
+		return false
+	}
+	s.mutex.Lock()
+	at := s.lastLink
+	s.mutex.Unlock()
+	answered, detach := make(chan server.Answer, 1), lockfsm.Detach{Session: lockfsm.SessionID(s.ID()), TTL: s.grabTTL}
+	at.enqueue(pendingCall{session: s, command: detach, queued: s.client.settings.clock(), answered: answered})
+	select {
+	case answer := <-answered:
+		result, _ := answer.(lockfsm.Result)
+		return result.Status == lockfsm.OK
+	case <-time.After(minProbeAfter):
+	case <-ctx.Done():
+	}
+	return false
 }
 
 // awaitRegrab takes the error of a grab, and returns the error for the caller. It returns nil if the grab should begin

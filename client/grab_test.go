@@ -84,8 +84,8 @@ func TestAGrabThatVanishesInTheQueueBlocksTheLockOnlyBriefly(t *testing.T) {
 	})
 }
 
-// waitIntoOutage starts a grab of the lock a, and returns when the cluster has been down for a minute. outcome waits for
-// the grab, and returns what its observer was told.
+// waitIntoOutage starts a grab of the lock a, and returns when the cluster has been down for a minute. outcome waits
+// for the grab, and returns what its observer was told.
 func waitIntoOutage(ctx context.Context, cluster *clienttest.Cluster) (outcome func() ([]string, error)) {
 	var observed []string
 	c := cluster.Client(client.WithObserver(func(_ context.Context, o client.Observation) { observed = append(observed, o.Outcome) }))

@@ -44,7 +44,8 @@ type Session struct {
 	logic    *session.Session
 	output   session.Output
 	attempts map[session.Handle]*attempt
-	over     bool // ended is closed
+	lastLink *link // of the last request
+	over     bool  // ended is closed
 	// closedLocally means that the session is closed for the application, and perhaps not at the servers. No attempt
 	// begins, and the state does not change any more.
 	closedLocally bool

@@ -60,6 +60,8 @@ type pendingCall struct {
 	command     lockfsm.Command
 	waits       bool
 	queued      time.Duration // by the client's clock
+	// answered, unless it is nil, gets the answer in place of the session. It has room for that.
+	answered chan<- server.Answer
 }
 
 // run serves the stream until it ends. Calls that are pending then will not be answered.
@@ -325,6 +327,10 @@ func (s *stream) deliver(replies []wire.Reply) error {
 		pending, waits := s.takePending(reply.ID)
 		if !waits {
 			return fmt.Errorf("the server answered call %d, which it was not asked", reply.ID)
+		}
+		if pending.answered != nil {
+			pending.answered <- reply.Answer
+			continue
 		}
 		input, err := s.link.input(pending.correlation, reply)
 		if err != nil {
