@@ -21,8 +21,8 @@ const (
 	searchDepth = 3
 )
 
-// checkPlacement refuses a data directory in which a slip of an operator would bootstrap a new cluster, whose tokens
-// begin at 1 again.
+// checkPlacement refuses a data directory in which a slip of an operator would bootstrap a new cluster, which would
+// grant held locks again.
 func (c *Config) checkPlacement() error {
 	directory, err := filepath.Abs(c.Directory)
 	if err != nil {
