@@ -29,6 +29,7 @@ type ticketClient struct {
 	forms      forms
 	turn       uint64 // counts its calls and planned steps: only the latest counts
 	probed     bool
+	timeouts   int // calls in a row that have timed out since the healing
 	lateRounds lateRounds
 
 	batched  bool          // it calls by HoldBatch (client_batch.go), and only then has a minimum or maximum time
@@ -98,7 +99,9 @@ func (t *ticketClient) handle(e environment.Event) {
 // act makes the next call. One that is still under way has timed out.
 func (t *ticketClient) act() {
 	if t.sent.pending {
-		t.nextMember()
+		if t.nextMember(); t.client.world.Healed() {
+			t.timeouts++
+		}
 	}
 	switch over := t.client.world.Now() >= t.leaveAt; {
 	case t.Stage == oracle.Idle && t.probed:
@@ -179,7 +182,9 @@ func (t *ticketClient) noteSent(id uint64, index int) {
 	case t.Stage == oracle.Holding:
 		timeout /= 2
 	case t.Request.Ticket == 0:
-		kind = linearizability.Open
+		// It does not hang up. If it never waited longer, a leader with tiny limits could spend all its time on opening
+		// the tickets of calls that have timed out.
+		kind, timeout = linearizability.Open, timeout<<min(t.timeouts, 3)
 	}
 	t.actAfter(timeout)
 	t.sent = sentHold{pending: true, call: id, turn: t.turn, index: index, at: c.Now(), operation: w.recordCall(t.asOperation(kind))}
@@ -207,6 +212,7 @@ func (t *ticketClient) answered(reply wire.Reply) {
 	}
 	t.sent.pending, reply.Answer = false, t.ownAnswer(reply.Answer)
 	if answer, is := reply.Answer.(server.ItemAnswer); is {
+		t.timeouts = 0
 		t.client.world.judge.TicketAnswered(&t.Ticket, answer)
 		t.follow(answer)
 		return
