@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"sync"
 	"sync/atomic"
 )
 
@@ -16,6 +17,8 @@ const lowestPort, portCount = 12_000, 20_000
 var (
 	firstPort  = rand.Int64N(portCount)
 	portsTried atomic.Int64
+	// reserving keeps the ports of one call in a row. lockd dev is given only the first, and listens on later ones.
+	reserving sync.Mutex
 )
 
 // FreeAddresses finds loopback ports on which no process listens at the moment. They lie below those that systems use
@@ -31,6 +34,8 @@ func FreeAddresses(count int) ([]string, error) {
 // ReserveAddresses is like FreeAddresses, but until release is called, this package gives the ports to no other
 // process, even while their servers are stopped.
 func ReserveAddresses(count int) (addresses []string, release func(), err error) {
+	reserving.Lock()
+	defer reserving.Unlock()
 	var claims []io.Closer
 	release = func() {
 		for _, c := range claims {
