@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import inspect
+import logging
 import math
 import numbers
 import os
@@ -40,6 +41,7 @@ class Request(NamedTuple):
     shared: bool = False
     names: tuple[str, ...] = ()  # of a set, whose first is `name`
     grab_ttl: float = 0  # the TTL with which the ticket is detached after its grant, or 0 if it is not to be
+    log_level: int = logging.WARNING  # of a loss, and of a grant that is given back
 
     @property
     def title(self) -> str:

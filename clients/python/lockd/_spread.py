@@ -13,7 +13,7 @@ from ._settings import join_urls
 
 def spread(
     group: str,
-    parts: Sequence[str],
+    parts: Sequence[str] | Callable[[], Sequence[str]],
     work: Callable[[str, Lock, threading.Event], object],
     *,
     stop: threading.Event | None = None,
@@ -28,10 +28,19 @@ def spread(
     part's lock is released only then. If `work` returns earlier, the worker keeps the part. The call outlives outages,
     and ends only after all calls of `work` have returned. `Lock` describes the other arguments.
 
+    If `work` raises an Exception, the worker logs it, keeps the lock, and calls `work` again with a backoff of 1 to
+    30 s. After a minute of failures, it releases the part and asks for it again, so that the part gets a new token.
+
+    `parts` has up to 100,000 names. It may be a function, which is called on a thread at the start and then once in
+    each TTL, and may return an empty list. After a later call has failed or returned an invalid list, the worker logs
+    the error, and keeps its last list. A part that stays free, for example because the workers have different lists, is
+    taken within about 2 s by a worker that lists it.
+
     Raises:
         Denied: the client has no right to take or to watch the group's locks.
         Error: the servers refuse the group's locks.
-        Exception: the first that `work` has raised while its lock was held and it had not been told to stop.
+        Exception: the first call of the function `parts` has raised it, or has returned an invalid list.
+        KeyboardInterrupt, SystemExit: `work` has raised it before it was told to stop, or `parts` has.
     """
     from ._spread_calls import spread_threads
 
@@ -40,7 +49,7 @@ def spread(
 
 async def spread_async(
     group: str,
-    parts: Sequence[str],
+    parts: Sequence[str] | Callable[[], Sequence[str] | Awaitable[Sequence[str]]],
     work: Callable[[str, Lock], Awaitable[object]],
     *,
     ttl: float = 10,
@@ -48,7 +57,10 @@ async def spread_async(
     tls: ssl.SSLContext | None = None,
     credential_file: str | os.PathLike[str] | None = None,
 ) -> None:
-    """Is `spread` for asyncio, and runs until it is cancelled. `work(part, lock)` is stopped by cancelling its task."""
+    """Is `spread` for asyncio, and runs until it is cancelled. `work(part, lock)` is stopped by cancelling its task.
+
+    `parts` may also be a coroutine function. The worker warns when the event loop is blocked for longer than a TTL.
+    """
     from ._spread_calls import spread_tasks
 
     await spread_tasks(_default_cluster(join_urls(urls), tls, credential_file), "", group, parts, work, ttl)

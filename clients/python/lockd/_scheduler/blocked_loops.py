@@ -5,7 +5,6 @@ shorter, all places and untaken grants of that loop are given back. When one of 
 anew in their order. Even one whose limit has passed gets the time to ask: its lock may be free.
 """
 
-import logging
 import math
 
 from . import order
@@ -15,7 +14,7 @@ from .ticket import Ticket
 
 def withdraw_loop(context: Context, ticket: Ticket, why: str) -> None:
     """Withdraws a ticket that was taken back, and its loop. Its caller was woken, and will resume or release."""
-    context.log(logging.WARNING, f"{ticket} is given back: {why}; its caller will ask again if it ever runs")
+    context.log(ticket.request.log_level, f"{ticket} is given back: {why}; its caller will ask again if it ever runs")
     _withdraw(context, ticket)
     withdraw_all(context, [each for each in context.tickets if each.caller.loop == ticket.caller.loop])
 

@@ -4,7 +4,6 @@ A caller that was interrupted, or whose event loop was closed, may never post it
 for ever.
 """
 
-import logging
 from collections.abc import Callable
 
 from .._errors import Busy, Error
@@ -45,7 +44,7 @@ def give_up(context: Context, ticket: Ticket, error: Error, *before_waking: Call
 def report_loss(context: Context, ticket: Ticket, why: str) -> None:
     """The ticket ends only when the caller leaves. If the servers still count it, its block is protected for longer."""
     ticket.report_loss(why)
-    context.log(logging.WARNING, str(ticket.loss_error()))
+    context.log(ticket.request.log_level, str(ticket.loss_error()))
     context.drop(ticket)
 
 
