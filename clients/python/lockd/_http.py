@@ -22,6 +22,7 @@ MAX_RESPONSE = 16 * 1024 * 1024
 
 _NO_SIGPIPE = getattr(_socket, "MSG_NOSIGNAL", 0)  # a program may have restored that signal's default action
 _STATUS = re.compile(rb"HTTP/1\.([01]) ([1-9]\d\d)\b")
+_NEXT_CHUNK = re.compile(rb"\r\n([1-9a-fA-F][0-9a-fA-F]{0,7})\r\n")
 _FRAMING = re.compile(rb"\r\n(content-length|transfer-encoding|connection):[ \t]*([^\r]*)")
 
 
@@ -75,7 +76,16 @@ class Connection:
         piece = self._take(self._chunk_left or len(self._buffer))
         if self._chunk_left:
             self._chunk_left -= len(piece)
-        return Response(200, piece)
+        return Response(200, piece + self._take_chunks())
+
+    def _take_chunks(self) -> bytes:
+        """Returns the chunks that have arrived already. With one small chunk for each read, a busy caller would lag."""
+        pieces = []
+        while self._chunk_left == 0 and (head := _NEXT_CHUNK.match(self._buffer)):
+            size = _chunk_size(self._take(head.end()).strip())
+            pieces.append(self._take(size))
+            self._chunk_left = size - len(pieces[-1])
+        return b"".join(pieces)
 
     def _request(self, call: Call, credential: str) -> Steps[tuple[int, bool, dict[bytes, bytes]]]:
         """Returns the status, whether the version keeps connections, and the headers that frame the body."""
