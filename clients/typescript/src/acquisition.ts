@@ -24,6 +24,10 @@ export const proveSet: Prover<Pick<LockSet, "tokens">> = ({ tokens }) => ({ toke
 /** A Grant or a LockSet. */
 export type Holding<Proof> = Proof & Omit<Lock, "token">;
 
+/** An option of `spread`, which logs the losses of its parts itself. One line for each lock would flood the log. */
+export const QUIET = Symbol("quiet");
+export type AcquireOptions = LockOptions & { [QUIET]?: boolean };
+
 /** Calls the function that was registered with a lock's `release`, when nobody can call that any more. */
 const dropped = new FinalizationRegistry<() => void>((warn) => warn());
 
@@ -44,6 +48,7 @@ export class Acquisition<Proof> implements Operation {
   readonly #callerSignal: AbortSignal | undefined;
   readonly #stopWatchingSignal: (() => void) | undefined;
   readonly #onLost: LockOptions["onLost"];
+  readonly #isQuiet: boolean;
   #state: State = "waiting";
   #loss: LockError | undefined;
   /** Controls the lock's signal. Few callers use that, and aborting one is slow, so it is made on demand. */
@@ -54,13 +59,14 @@ export class Acquisition<Proof> implements Operation {
   constructor(
     private readonly channel: Channel,
     request: Request,
-    { signal, onLost }: LockOptions,
+    { signal, onLost, [QUIET]: isQuiet = false }: AcquireOptions,
     private readonly prove: Prover<Proof>,
     private readonly stopwatch: Stopwatch | undefined,
   ) {
     this.#name = subjectOf(request);
     this.#firstName = request.name;
     this.#onLost = onLost && AsyncResource.bind(onLost); // it runs in the context of its caller, not of the worker
+    this.#isQuiet = isQuiet;
     this.#id = channel.begin(this);
     this.#calledAt = steady();
     channel.send({ type: "acquire", id: this.#id, request, lease: this.#lease.memory, calledAt: this.#calledAt });
@@ -85,7 +91,8 @@ export class Acquisition<Proof> implements Operation {
         () => {},
       );
     } else if (news.type === "lost") {
-      if (this.#lose(news.reason, news.revocation)) this.channel.warn(`lost the lock ${this.#name}: ${news.reason}`);
+      const hadHolder = this.#lose(news.reason, news.revocation);
+      if (hadHolder && !this.#isQuiet) this.channel.warn(`lost the lock ${this.#name}: ${news.reason}`);
     } else {
       if (news.problem) this.#fail(errorOf(this.#name, news.problem));
       this.#end.resolve();

@@ -3,11 +3,12 @@
 import { LockError } from "./errors.js";
 import type { Request } from "./messages.js";
 import { partName, seatName } from "./spread-view.js";
-import type { LockOptions, PartWork, SpreadOptions, WatchOptions } from "./types.js";
+import type { LockOptions, Parts, PartWork, SpreadOptions, WatchOptions } from "./types.js";
 
 const DAY_MS = 86_400_000;
 const MAX_SEATS = 10_000;
 const MAX_SET = 16;
+const MAX_PARTS = 100_000;
 const CONTROL_CHARACTER = /\p{Cc}/u;
 const LONE_SURROGATE = /\p{Cs}/u;
 
@@ -95,21 +96,28 @@ function checkNames(given: unknown): string[] {
 
 export interface SpreadRequest {
   group: string;
-  parts: string[];
+  /** An array is checked already, and the result of a function is not. */
+  parts: Parts;
   work: PartWork;
   ttlMs: number;
 }
 
-export function checkSpread(group: string, parts: unknown, work: PartWork, options: SpreadOptions): SpreadRequest {
+export function checkSpread(group: string, parts: Parts, work: PartWork, options: SpreadOptions): SpreadRequest {
   if (checkLabel("the group", group) === "") throw new LockError("refused", "the group is empty");
   checkFunction("the work of spread", work);
   const { ttlMs } = checkRequest(seatName(group), { ttlMs: options.ttlMs, signal: options.signal }, "");
-  return { group, parts: checkParts(group, parts), work, ttlMs };
+  if (typeof parts === "function") return { group, parts, work, ttlMs };
+  const list = checkParts(group, parts);
+  if (list.length === 0) throw new RangeError("lockd: the list of parts is empty");
+  return { group, parts: list, work, ttlMs };
 }
 
-function checkParts(group: string, given: unknown): string[] {
+/** Returns a copy of the list. An invalid part refuses all, or only the worker that is dealt that part would fail. */
+export function checkParts(group: string, given: unknown): string[] {
   if (!Array.isArray(given)) throw wrongType("the parts", "an array", given);
-  if (given.length === 0) throw new RangeError("lockd: the list of parts is empty");
+  if (given.length > MAX_PARTS) {
+    throw new RangeError(`lockd: a group has at most ${MAX_PARTS} parts, not ${given.length}`);
+  }
   const parts = new Set<string>();
   for (const [index, part] of given.entries()) {
     if (typeof part !== "string") throw wrongType(`the part at index ${index}`, "a string", part);

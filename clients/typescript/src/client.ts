@@ -38,6 +38,7 @@ import type {
   LockOptions,
   LockSet,
   LockSetOptions,
+  Parts,
   PartWork,
   SpreadOptions,
   Watch,
@@ -149,10 +150,12 @@ export class Client implements AsyncDisposable {
 
   /**
    * Shares the parts evenly among all workers that call it with this group, and runs `work` for each part of this one.
-   * It outlives outages and revocations, resolves after `signal` has aborted, and rejects if `work` fails or the
-   * servers refuse a request. It settles only when all calls of `work` have returned.
+   * A part that stays free, for example because the lists differ, is taken within about 2 s by a worker that lists it.
+   *
+   * It outlives outages, revocations and errors of `work`, which it logs. It resolves after `signal` has aborted, and
+   * rejects if the servers refuse a request. It settles only when all calls of `work` have returned.
    */
-  async spread(group: string, parts: readonly string[], work: PartWork, options: SpreadOptions = {}): Promise<void> {
+  async spread(group: string, parts: Parts, work: PartWork, options: SpreadOptions = {}): Promise<void> {
     this.#checkKeys("spread", options, SPREAD_KEYS);
     const request = checkSpread(group, parts, work, options);
     this.#checkOpen();

@@ -21,6 +21,7 @@ import type {
   LockSet,
   LockSetOptions,
   Options,
+  Parts,
   PartWork,
   SpreadOptions,
   Watch,
@@ -101,12 +102,14 @@ export async function release(
 
 /**
  * Shares the parts evenly among all workers that call it with this group, and runs `work` for each part of this one.
- * It outlives outages and revocations, resolves after `signal` has aborted, and rejects if `work` fails or the
- * servers refuse a request. It settles only when all calls of `work` have returned.
+ * A part that stays free, for example because the lists differ, is taken within about 2 s by a worker that lists it.
+ *
+ * It outlives outages, revocations and errors of `work`, which it logs. It resolves after `signal` has aborted, and
+ * rejects if the servers refuse a request. It settles only when all calls of `work` have returned.
  */
 export async function spread(
   group: string,
-  parts: readonly string[],
+  parts: Parts,
   work: PartWork,
   options: SpreadOptions & Pick<Options, "urls"> = {},
 ): Promise<void> {

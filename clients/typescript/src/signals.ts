@@ -1,6 +1,7 @@
 // All waits that share a signal share one listener, because Node warns of a leak if a signal has more than ten.
 
 import { EventEmitter } from "node:events";
+import { clearTimeout, setTimeout } from "node:timers";
 
 interface Watcher {
   callbacks: Set<() => void>;
@@ -29,6 +30,20 @@ export function anyAborted(...signals: AbortSignal[]): Promise<void> {
       for (const unsubscribe of subscriptions) unsubscribe();
       resolve();
     };
+    const subscriptions = signals.map((signal) => onAbort(signal, settle));
+  });
+}
+
+/** Resolves after `ms`, or as soon as one of the signals has aborted. It leaves no timer behind. */
+export function pause(ms: number, ...signals: AbortSignal[]): Promise<void> {
+  if (signals.some(({ aborted }) => aborted)) return Promise.resolve();
+  return new Promise((resolve) => {
+    const settle = () => {
+      clearTimeout(timer);
+      for (const unsubscribe of subscriptions) unsubscribe();
+      resolve();
+    };
+    const timer = setTimeout(settle, Math.ceil(ms));
     const subscriptions = signals.map((signal) => onAbort(signal, settle));
   });
 }

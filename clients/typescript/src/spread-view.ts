@@ -1,68 +1,123 @@
-// What a worker of `spread` knows of its group, and what it decides from that. Workers in other languages and releases
-// share a group with this one, so the names, the number of seats and the formula must not change.
+// What a worker of `spread` knows of its group. Workers in other languages and releases share a group with this one, so
+// the names, the number of seats and the values of the locks must not change.
 
+import { type Claim, type Decision, decide, type Taken } from "./spread-rule.js";
 import type { WatchEvent } from "./types.js";
 
 export const SEATS = 10_000;
 export const seatName = (group: string): string => `${group}/workers`;
 export const partName = (group: string, part: string): string => `${group}/parts/${part}`;
 
-export interface Situation {
-  parts: readonly string[];
-  workers: number;
-  /** The oldest worker has rank 0. */
-  rank: number;
-  /** In the order in which they were asked for. */
-  mine: readonly string[];
-  unavailable: readonly string[];
+const ADOPTED_MARK = " adopted";
+
+/** Returns the value with which the worker at a seat asks for a part. */
+export const partValue = (seat: bigint, adopted: boolean): string => `${seat}${adopted ? ADOPTED_MARK : ""}`;
+
+/** Workers of 0.7.0 set no value. */
+function parseValue(value: string): Taken {
+  const adopted = value.endsWith(ADOPTED_MARK);
+  const digits = adopted ? value.slice(0, -ADOPTED_MARK.length) : value;
+  return { seat: /^\d+$/.test(digits) ? BigInt(digits) : 0n, adopted };
 }
 
-/** Returns the parts that a worker must ask for, or stop, to have its share. */
-export function decide({ parts, workers, rank, mine, unavailable }: Situation): { take: string[]; stop: string[] } {
-  const share = Math.ceil((parts.length - rank) / workers);
-  if (mine.length >= share) return { take: [], stop: mine.slice(share) };
-  const excluded = new Set([...mine, ...unavailable]);
-  const free = parts.filter((part) => !excluded.has(part));
-  const wanted = share - mine.length;
-  // If all workers began at the first free part, most of their requests would collide.
-  const take = Array.from({ length: Math.min(wanted, free.length) }, (_, i) => free[(rank * wanted + i) % free.length]);
-  return { take, stop: [] };
-}
+const holds = ({ kind, token }: WatchEvent) => Boolean(token) && ["present", "granted", "revoked"].includes(kind);
+const frees = ({ kind, kept }: WatchEvent) => kind === "freed" || (kind === "ended" && !kept);
 
-/** The seats and parts that a watch has shown to be taken. It may lag: only the locks keep two workers apart. */
+/** What a watch has told the worker at one seat. It may lag: only the locks keep two workers apart. */
 export class View {
-  readonly taken = new Set<string>();
   readonly #seats = new Set<bigint>();
+  readonly #taken = new Map<string, Taken>();
+  /** The places of the waiters, by part. */
+  readonly #waiters = new Map<string, Set<bigint>>();
+  #parts: readonly string[] = [];
+  /** For each listed part, when it was listed or last became free. */
+  #since = new Map<string, number>();
+  /** When another worker has last taken a part without adopting it. */
+  #tookAt = -Infinity;
   #isSynced = false;
 
   constructor(
     private readonly group: string,
-    private readonly ownToken: bigint,
+    readonly seat: bigint,
   ) {}
 
-  /** Returns undefined while the view is incomplete or lacks the worker's own seat. */
-  position(): Pick<Situation, "workers" | "rank"> | undefined {
-    if (!this.#isSynced || !this.#seats.has(this.ownToken)) return undefined;
-    return { workers: this.#seats.size, rank: [...this.#seats].filter((token) => token < this.ownToken).length };
+  /** Sets the worker's parts. */
+  list(now: number, parts: readonly string[]): void {
+    this.#parts = parts;
+    this.#since = new Map(parts.map((part) => [part, this.#since.get(part) ?? now]));
   }
 
-  apply(event: WatchEvent): void {
-    const { kind, token, kept } = event;
+  apply(now: number, event: WatchEvent): void {
+    const { kind, name } = event;
+    const prefix = partName(this.group, "");
     if (kind === "reset") this.#reset();
-    else if (kind === "synced") this.#isSynced = true;
-    else if (kind === "freed" || (kind === "ended" && !kept)) this.#record(event, "delete");
-    else if (token && (kind === "present" || kind === "granted" || kind === "revoked")) this.#record(event, "add");
+    else if (kind === "synced") this.#sync(now);
+    else if (name === seatName(this.group)) this.#applyToSeat(event);
+    else if (name.startsWith(prefix)) this.#applyToPart(now, name.slice(prefix.length), event);
+  }
+
+  /** Applies the rule. Returns undefined while the view is incomplete or lacks the worker's own seat. */
+  decide(now: number, mine: readonly Claim[], isResting: (part: string) => boolean): Decision | undefined {
+    if (!this.#isSynced || !this.#seats.has(this.seat)) return undefined;
+    const seats = [...this.#seats].sort((a, b) => (a < b ? -1 : 1));
+    return decide({
+      parts: this.#parts,
+      seats,
+      rank: seats.indexOf(this.seat),
+      mine,
+      taken: this.#taken,
+      isListed: (part) => this.#since.has(part),
+      isAwaited: (part) => this.#waiters.has(part),
+      isResting,
+      freeMs: (part) => now - (this.#since.get(part) ?? now),
+      quietMs: now - this.#tookAt,
+    });
   }
 
   #reset(): void {
     this.#isSynced = false;
     this.#seats.clear();
-    this.taken.clear();
+    this.#taken.clear();
+    this.#waiters.clear();
   }
 
-  #record({ name, token }: WatchEvent, change: "add" | "delete"): void {
-    const prefix = partName(this.group, "");
-    if (name === seatName(this.group)) this.#seats[change](token);
-    else if (name.startsWith(prefix)) this.taken[change](name.slice(prefix.length));
+  /** The watch does not say for how long the parts that it has not listed have been free. */
+  #sync(now: number): void {
+    this.#isSynced = true;
+    for (const part of this.#parts) this.#since.set(part, now);
+  }
+
+  #applyToSeat(event: WatchEvent): void {
+    if (holds(event)) this.#seats.add(event.token);
+    else if (frees(event)) this.#seats.delete(event.token);
+  }
+
+  #applyToPart(now: number, part: string, event: WatchEvent): void {
+    const { kind, place } = event;
+    if (holds(event)) this.#grant(now, part, event);
+    else if (frees(event)) this.#free(now, part);
+    else if (kind === "left") this.#removeWaiter(part, place);
+    else if (kind === "present" || kind === "queued") this.#addWaiter(part, place);
+  }
+
+  #grant(now: number, part: string, { value, place }: WatchEvent): void {
+    const taken = parseValue(value);
+    this.#taken.set(part, taken);
+    if (!taken.adopted && taken.seat !== this.seat) this.#tookAt = now;
+    this.#removeWaiter(part, place);
+  }
+
+  #free(now: number, part: string): void {
+    this.#taken.delete(part);
+    if (this.#since.has(part)) this.#since.set(part, now);
+  }
+
+  #addWaiter(part: string, place: bigint): void {
+    this.#waiters.set(part, (this.#waiters.get(part) ?? new Set<bigint>()).add(place));
+  }
+
+  #removeWaiter(part: string, place: bigint): void {
+    const places = this.#waiters.get(part);
+    if (places?.delete(place) && places.size === 0) this.#waiters.delete(part);
   }
 }

@@ -116,7 +116,19 @@ export type LockSet = Omit<Lock, "token"> & {
 /** What `using` runs while it holds a lock, or `usingAll` while it holds a set. */
 export type Work<Result, Held = Grant> = (lock: Readonly<Held>) => Result | PromiseLike<Result>;
 
-/** What `spread` runs for each part that this worker gets. `signal` aborts when the work must stop. */
+/**
+ * The parts of `spread`: up to 100,000 distinct names. A function is called at the start and then once in each TTL, and
+ * may return no parts. If its first call fails or returns an invalid list, `spread` rejects with that error. After a
+ * later failure, the worker logs the error and keeps its last list. `spread` ends without waiting for the function.
+ */
+export type Parts = readonly string[] | (() => readonly string[] | PromiseLike<readonly string[]>);
+
+/**
+ * What `spread` runs for each part that this worker gets. `signal` aborts when the work must stop.
+ *
+ * If it returns earlier, the worker keeps the part. If it fails, the worker logs the error, keeps the lock, and calls
+ * it again with a backoff of 1 s to 30 s. After a minute of failures, it releases the part and asks for it again.
+ */
 export type PartWork = (part: string, lock: Readonly<Lock>, signal: AbortSignal) => unknown;
 
 export interface SpreadOptions {

@@ -1,13 +1,12 @@
-// `spread`: its decision with clients/vectors-spread.json, and the public API with real servers.
+// `spread`: the public API with real servers, and its requests with a mock client.
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
-import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
 import * as lockd from "lockd";
 import { startCluster } from "lockd/testing";
 import { Spread } from "../dist/spread.js";
-import { decide, View } from "../dist/spread-view.js";
-import { connect, mockMember, revoke } from "./support.mjs";
+import { View } from "../dist/spread-view.js";
+import { connect, mockMember, revoke, runProgram } from "./support.mjs";
 
 const { urls, stop } = await startCluster();
 after(stop);
@@ -20,9 +19,15 @@ const stopped = (signal) => signal.aborted || once(signal, "abort");
 function groupOf(t, group, parts) {
   const changes = new EventEmitter();
   const calls = [];
-  function join(work = ({ signal }) => stopped(signal)) {
+  function join(work = ({ signal }) => stopped(signal), list = parts) {
     const end = new AbortController();
-    const client = connect(t, { urls });
+    const warnings = [];
+    const warn = (message) => {
+      warnings.push(message);
+      changes.emit("change");
+    };
+    const client = connect(t, { urls, logger: { warn } });
+    const warned = (pattern) => warnings.filter((message) => pattern.test(message));
     const running = () => calls.filter((call) => call.client === client && !call.returned);
     const record = async (part, lock, signal) => {
       const call = { client, part, lock, signal };
@@ -35,12 +40,12 @@ function groupOf(t, group, parts) {
         changes.emit("change");
       }
     };
-    const done = client.spread(group, parts, record, { ttlMs, signal: end.signal });
+    const done = client.spread(group, list, record, { ttlMs, signal: end.signal });
     const leave = () => {
       end.abort();
       return done;
     };
-    return { client, done, running, leave };
+    return { client, done, running, leave, warned };
   }
   async function until(condition) {
     while (!condition()) await once(changes, "change");
@@ -49,29 +54,29 @@ function groupOf(t, group, parts) {
   return { calls, join, until, shares };
 }
 
+const partsOf = ({ running }) =>
+  String(
+    running()
+      .map(({ part }) => part)
+      .sort(),
+  );
+
+/** Returns a client that gives the worker the seat `seats[0]`, and answers its requests for parts with `lockPart`. */
+function mockClient(seats, lockPart, lastEvents = async function* () {}) {
+  const seat = { token: seats[0], signal: new AbortController().signal, release: async () => {} };
+  return {
+    lock: async (name, options) => (options.seats ? seat : lockPart(name, options)),
+    async *watch() {
+      for (const token of seats) yield { kind: "present", name: "g/workers", token };
+      yield { kind: "synced" };
+      yield* lastEvents();
+    },
+  };
+}
+
 async function assertFree(...names) {
   for (const name of names) assert.equal(await lockd.holder(name, { urls }), undefined, name);
 }
-
-for (const vector of JSON.parse(readFileSync(new URL("../../vectors-spread.json", import.meta.url)))) {
-  test(vector.name, () => assert.deepEqual(decide(vector), { take: vector.take, stop: vector.stop }));
-}
-
-test("the view has only the grants of its group, and a position only while it is complete", () => {
-  const view = new View("g", 10n);
-  const apply = (kind, name = "", token = 0n, kept = false) => view.apply({ kind, name, token, kept });
-  for (const token of [11n, 10n, 9n, 0n]) apply("present", "g/workers", token);
-  for (const name of ["g/parts/a", "g/parts/b", "g/parts/c", "g/inner/workers"]) apply("granted", name, 1n);
-  assert.equal(view.position(), undefined);
-  apply("synced");
-  apply("ended", "g/parts/a", 1n, true);
-  apply("ended", "g/parts/b", 1n);
-  apply("freed", "g/parts/c", 1n);
-  assert.deepEqual([view.position(), [...view.taken]], [{ workers: 3, rank: 1 }, ["a"]]);
-  apply("reset");
-  apply("synced");
-  assert.deepEqual([view.position(), [...view.taken]], [undefined, []]);
-});
 
 test("the shares are even, and a join or a departure moves only the parts that must move", async (t) => {
   const { calls, join, shares } = groupOf(t, "even", numbers(7));
@@ -100,21 +105,73 @@ test("a part whose work returns early is kept until it must move", async (t) => 
   await Promise.all([first.leave(), second.leave()]);
 });
 
-test("an error of work ends the call, and the other parts stay locked until their work returns", async (t) => {
+test("a part that only one worker lists gets an owner, and is handed back when the lists agree", async (t) => {
+  const { calls, join, until, shares } = groupOf(t, "differing", ["a", "b", "c", "d"]);
+  const first = join();
+  await shares([first], [4]);
+  let list = [];
+  const second = join(undefined, () => list);
+  await until(() => calls.length === 6); // the first worker stops two parts for the second one, and then adopts them
+  const lockValue = async ({ part }) => (await first.client.holder(`differing/parts/${part}`)).value;
+  const { token } = await first.client.holder("differing/workers");
+  const values = await Promise.all(first.running().map(lockValue));
+  assert.deepEqual(values, [`${token}`, `${token}`, `${token} adopted`, `${token} adopted`]);
+  list = ["a", "b", "c", "d"];
+  await shares([first, second], [2, 2]);
+  const adopted = { running: () => calls.slice(4, 6) };
+  assert.deepEqual([calls.length, partsOf(second)], [8, partsOf(adopted)]);
+  await Promise.all([first.leave(), second.leave()]);
+});
+
+test("the worker follows its list, and keeps the last one after an error or an invalid list", async (t) => {
+  const { calls, join, until } = groupOf(t, "changing");
+  let list = async () => ["a", "b"];
+  const worker = join(undefined, () => list());
+  await until(() => partsOf(worker) === "a,b");
+  list = () => Promise.reject(new Error("no database"));
+  await until(() => worker.warned(/parts of changing, and keeps the last list: no database/).length);
+  list = () => ["c", "c"];
+  await until(() => worker.warned(/keeps the last list: .*more than once/).length);
+  assert.equal(partsOf(worker), "a,b");
+  list = () => ["b", "c"];
+  await until(() => partsOf(worker) === "b,c");
+  assert.equal(calls.length, 3);
+  await worker.leave();
+});
+
+test("a list that hangs does not delay the end of the call", async (t) => {
+  const { join } = groupOf(t, "hanging-list", () => new Promise(() => {}));
+  await join().leave();
+});
+
+test("work that fails is logged and called again under the same lock, and the other parts go on", async (t) => {
   const { calls, join, until } = groupOf(t, "error", ["a", "b"]);
-  const failure = new Error("a has failed");
-  let holder;
-  const worker = join(async ({ part, signal }) => {
-    await until(() => calls.length === 2);
-    if (part === "a") throw failure;
-    await stopped(signal);
-    await worker.client.using("error/workers", () => {}); // the seat is released first
-    holder = await worker.client.holder("error/parts/b");
-    throw new Error("b has failed later");
+  const callsOf = (name) => calls.filter(({ part }) => part === name);
+  const worker = join(({ part, signal }) => {
+    if (part === "a" && callsOf("a").length === 1) throw new Error("no database");
+    return stopped(signal);
   });
-  await assert.rejects(worker.done, (error) => error === failure);
-  assert.equal(holder.token, calls.find(({ part }) => part === "b").lock.token);
-  await assertFree("error/workers", "error/parts/a", "error/parts/b");
+  await until(() => calls.length === 3);
+  const [failed, repeated] = callsOf("a");
+  assert.deepEqual([partsOf(worker), repeated.lock.token, repeated.lock.held], ["a,b", failed.lock.token, true]);
+  assert.deepEqual(worker.warned(/failed/), [
+    "lockd: the work of error/parts/a has failed, and is called again: no database",
+  ]);
+  await worker.leave();
+});
+
+test("at the end the seat is released first, and a part stays locked until its work returns", async (t) => {
+  const { calls, join, shares } = groupOf(t, "leaving", ["a"]);
+  let holder;
+  const worker = join(async ({ signal }) => {
+    await stopped(signal);
+    await worker.client.using("leaving/workers", () => {});
+    holder = await worker.client.holder("leaving/parts/a");
+  });
+  await shares([worker], [1]);
+  await worker.leave();
+  assert.equal(holder.token, calls[0].lock.token);
+  await assertFree("leaving/workers", "leaving/parts/a");
 });
 
 test("an error of a part that was told to stop is dropped", async (t) => {
@@ -127,6 +184,7 @@ test("an error of a part that was told to stop is dropped", async (t) => {
   const second = join();
   await shares([first, second], [1, 1]);
   await Promise.all([first.leave(), second.leave()]);
+  assert.deepEqual(first.warned(/has failed|lost/), []);
 });
 
 test("an error is dropped if the lock is lost, even before the signal says so", async (t) => {
@@ -139,6 +197,7 @@ test("an error is dropped if the lock is lost, even before the signal says so", 
   });
   await Promise.race([worker.done, until(() => calls.length === 2)]);
   await worker.leave();
+  assert.deepEqual([calls[1].lock.token > calls[0].lock.token, worker.warned(/has failed/)], [true, []]);
 });
 
 test("a revoked part stops alone, a revoked seat stops all parts, and the worker goes on", async (t) => {
@@ -150,10 +209,39 @@ test("a revoked part stops alone, a revoked seat stops all parts, and the worker
   await until(() => calls.length === 3);
   assert.ok(victim.signal.reason instanceof lockd.Revoked && calls[2].lock.token > victim.lock.token);
   assert.equal(other.signal.aborted, false);
+  await until(() => worker.warned(/lost/).length);
   await revoke(urls, "revoked/workers", await worker.client.holder("revoked/workers"));
   await until(() => calls.length === 5);
   assert.deepEqual(worker.running(), calls.slice(3));
   await worker.leave();
+  const [part, seat, both, ...others] = worker.warned(/lost/);
+  assert.match(part, new RegExp(`lost 1 part of revoked, first "${victim.part}": .*it hangs`));
+  assert.match(seat, /lost the lock revoked\/workers/);
+  assert.match(both, new RegExp(`lost 2 parts of revoked, first "${other.part}"`));
+  assert.deepEqual(others, []);
+});
+
+test("an event loop that was blocked for longer than the TTL is logged once", async (t) => {
+  const client = connect(t, { urls });
+  const end = new AbortController();
+  const work = () => {
+    client.warnings.length = 0;
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ttlMs + 100);
+    end.abort();
+  };
+  await client.spread("blocked", ["a"], work, { ttlMs, signal: end.signal });
+  assert.equal(client.warnings.filter((message) => /event loop was blocked/.test(message)).length, 1);
+});
+
+test("no timer keeps the process alive after the call, and a stop interrupts the backoff", async (t) => {
+  const source = `
+    import { Client } from "lockd";
+    const end = new AbortController();
+    const client = new Client({ logger: { warn: () => setImmediate(() => end.abort()) } });
+    await client.spread("timers", () => ["a"], () => Promise.reject("no"), { ttlMs: 600_000, signal: end.signal });
+    console.log(process.getActiveResourcesInfo().includes("Timeout"));`;
+  const program = runProgram(t, source, { LOCKD_URLS: urls.join() });
+  assert.deepEqual([await program.line(), await program.status], ["false", 0]);
 });
 
 test("a revocation frees a part whose work hangs, and the call still waits for that work", async (t) => {
@@ -196,6 +284,7 @@ test("closing the client ends the call with an error", async (t) => {
   const worker = join();
   await shares([worker], [1]);
   await Promise.all([assert.rejects(worker.done, /the client is closed/), worker.client.close()]);
+  assert.deepEqual(worker.warned(/lost/), []);
 });
 
 test("a denial of the seat or of the watch ends the call", async (t) => {
@@ -214,18 +303,11 @@ for (const [code, pauseMs, nextPart] of [
   test(`a part that is ${code} is asked for again only after ${pauseMs} ms`, async () => {
     const end = new AbortController();
     const asked = [];
-    const client = {
-      async lock(name, { seats }) {
-        if (seats) return { token: 1n, signal: new AbortController().signal, release: async () => {} };
-        asked.push({ name, at: performance.now() });
-        if (asked.length > 1 && name === "g/parts/a") end.abort();
-        throw new lockd.LockError(code, name);
-      },
-      async *watch() {
-        for (const token of [1n, 2n]) yield { kind: "present", name: "g/workers", token };
-        yield { kind: "synced" };
-      },
-    };
+    const client = mockClient([1n, 2n], (name) => {
+      asked.push({ name, at: performance.now() });
+      if (asked.length > 1 && name === "g/parts/a") end.abort();
+      throw new lockd.LockError(code, name);
+    });
     const warnings = [];
     const spread = new Spread(client, { group: "g", parts: ["a", "b"], ttlMs }, (message) => warnings.push(message));
     await spread.run(new AbortController().signal, end.signal);
@@ -235,6 +317,43 @@ for (const [code, pauseMs, nextPart] of [
   });
 }
 
+test("a worker with 100,000 parts has only 256 unanswered tries", async () => {
+  const end = new AbortController();
+  let asked = 0;
+  const client = mockClient([1n], async (_name, { signal }) => {
+    if (asked++ === 0) setImmediate(() => end.abort());
+    await stopped(signal);
+    throw signal.reason;
+  });
+  const request = { group: "g", parts: () => numbers(100_000), ttlMs };
+  await new Spread(client, request, () => {}).run(new AbortController().signal, end.signal);
+  assert.equal(asked, 256);
+});
+
+test("neither an unchanged list nor the progress of the watch causes a decision", async (t) => {
+  const decide = t.mock.method(View.prototype, "decide");
+  const [end, idle] = [new AbortController(), new AbortController()];
+  const counts = [];
+  const parts = () => {
+    if (decide.mock.calls.at(-1)?.result) counts.push(decide.mock.callCount());
+    if (counts.length === 1) idle.abort();
+    if (counts.length === 3) end.abort();
+    return ["a"];
+  };
+  const client = mockClient([2n, 1n], assert.fail, async function* () {
+    await stopped(idle.signal);
+    yield { kind: "progress" };
+  });
+  const member = { ...client, watch: () => withTakenPart(client.watch()) };
+  await new Spread(member, { group: "g", parts, ttlMs: 30 }, () => {}).run(new AbortController().signal, end.signal);
+  assert.equal(counts[2], counts[0]);
+});
+
+async function* withTakenPart(events) {
+  yield { kind: "present", name: "g/parts/a", token: 3n, value: "1" };
+  yield* events;
+}
+
 test("wrong arguments are refused before any request", async (t) => {
   const member = await mockMember(t);
   const client = connect(t, { urls: member.urls });
@@ -242,6 +361,10 @@ test("wrong arguments are refused before any request", async (t) => {
     [/the group is empty/, "", ["a"]],
     [/the parts must be an array, not string/, "g", "abc"],
     [/the list of parts is empty/, "g", []],
+    [/at most 100000 parts, not 100001/, "g", numbers(100_001)],
+    [/at most 100000 parts, not 100001/, "g", () => numbers(100_001)],
+    [/the parts must be an array, not undefined/, "g", async () => {}],
+    [/no database/, "g", () => Promise.reject(new Error("no database"))],
     [/the part at index 1 is empty/, "g", ["a", ""]],
     [/the part at index 0 must be a string, not number/, "g", [7]],
     [/the part "a" more than once/, "g", ["a", "b", "a"]],

@@ -1,0 +1,228 @@
+// Decides which parts of a group a worker takes and which it gives up. Workers of all languages and releases share one
+// group, so the rule is a format: clients/vectors-spread.json pins it.
+//
+// A worker takes free parts up to its share, and stops those beyond it. That is all if the workers have equal lists and
+// none is blocked. Otherwise parts stay free, and a worker that lists them adopts them, beyond its share. If it stopped
+// them like others, they would be free again. So it gives an adopted part up only when a worker that lacks parts queues
+// for it. Each such move brings both workers nearer to their shares, so the group comes to rest.
+
+/** Limits a worker's unanswered tries. Others can't see them, so each may collide with one of theirs. */
+const WINDOW = 256;
+
+// A part is adopted first by the worker that it is dealt to, and some steps later by others, so that they don't all try
+// at once.
+const ADOPT_AFTER_MS = 1200;
+const ADOPT_STEP_MS = 150;
+const MAX_STEPS = 4;
+
+// While others still take their shares, an adoption would only have to be handed back. So it waits until they have
+// paused for QUIET_MS, but for no longer than MAX_PATIENCE_MS, and PATIENCE_PER_PART_MS for each part of the list.
+const QUIET_MS = 300;
+const MAX_PATIENCE_MS = 2000;
+const PATIENCE_PER_PART_MS = 1;
+
+/** A part that the worker holds or has asked for. */
+export interface Claim {
+  part: string;
+  /** "trying" means that it has asked without waiting. */
+  stage: "trying" | "queued" | "held";
+  adopted: boolean;
+}
+
+/** What a watch shows of a part that is taken. */
+export interface Taken {
+  /** The token of its holder's seat, or 0 if that is not known. */
+  seat: bigint;
+  adopted: boolean;
+}
+
+/** What one worker knows when it decides. */
+export interface Situation {
+  parts: readonly string[];
+  /** The tokens of all workers' seats in rising order, so the oldest worker is first. */
+  seats: readonly bigint[];
+  /** The index of the worker's own seat. */
+  rank: number;
+  /** In the order of their requests. */
+  mine: readonly Claim[];
+  taken: ReadonlyMap<string, Taken>;
+  isListed(part: string): boolean;
+  /** Somebody queues for the part. */
+  isAwaited(part: string): boolean;
+  /** This worker can't ask for the part yet. */
+  isResting(part: string): boolean;
+  /** For how long a part that is not taken has been free. */
+  freeMs(part: string): number;
+  /** The time since another worker has last taken a part without adopting it. */
+  quietMs: number;
+}
+
+export interface Decision {
+  /** Held parts, and requests to take back. */
+  stop: string[];
+  /** Parts to try for. */
+  take: string[];
+  /** Parts to try for, as adopted. */
+  adopt: string[];
+  /** Parts to wait for. */
+  queue: string[];
+  /** When to decide again even if nothing changes, or 0 for never. */
+  againMs: number;
+}
+
+/** Returns what a worker must do. It depends on nothing but the situation, and does not change that. */
+export function decide(situation: Situation): Decision {
+  return new Deciding(situation).run();
+}
+
+/** A decision in progress. */
+class Deciding {
+  readonly #decision: Decision = { stop: [], take: [], adopt: [], queue: [], againMs: 0 };
+  /** The worker's own parts, and those that the decision asks for. */
+  readonly #claimed = new Set<string>();
+  /** The indexes of the parts that are not taken. */
+  readonly #free: number[] = [];
+  /** By rank, how many parts a worker holds beyond its share. It is negative if the worker lacks some. */
+  readonly #surplus: number[];
+  readonly #ranks: Map<bigint | undefined, number>;
+  #triesLeft = WINDOW;
+
+  constructor(private readonly situation: Situation) {
+    this.#ranks = new Map(situation.seats.map((seat, rank) => [seat, rank]));
+    this.#surplus = situation.seats.map((_, rank) => -this.#share(rank));
+  }
+
+  run(): Decision {
+    this.#survey();
+    let { queued, lacking } = this.#stopSurplus();
+    lacking -= this.#takeFree(lacking);
+    if (lacking <= 0) this.#adopt();
+    this.#queue(queued, lacking);
+    return this.#decision;
+  }
+
+  /** The parts are dealt like cards, beginning with the oldest worker. So no part moves that could have stayed. */
+  #share(rank: number): number {
+    const { parts, seats } = this.situation;
+    return Math.floor((parts.length - rank + seats.length - 1) / seats.length);
+  }
+
+  #survey(): void {
+    this.situation.parts.forEach((part, index) => {
+      const taken = this.situation.taken.get(part);
+      const holder = taken && this.#ranks.get(taken.seat);
+      if (!taken) this.#free.push(index);
+      else if (holder !== undefined) this.#surplus[holder]++;
+    });
+  }
+
+  /** Returns the rank of the part's holder, or undefined if that is not known. */
+  #holderOf(part: string): number | undefined {
+    return this.#ranks.get(this.situation.taken.get(part)?.seat);
+  }
+
+  /**
+   * Stops the parts that are not listed, the latest ones beyond the share, and adopted ones that somebody waits for.
+   * Returns the parts that the worker queues for, and how many it lacks without those.
+   */
+  #stopSurplus(): { queued: string[]; lacking: number } {
+    const { mine, rank, isListed, isAwaited } = this.situation;
+    const queued: string[] = [];
+    const adopted: Claim[] = [];
+    let lacking = this.#share(rank);
+    for (const claim of mine) {
+      this.#claimed.add(claim.part);
+      if (claim.stage === "trying") this.#triesLeft--;
+      const listed = isListed(claim.part);
+      if (listed && claim.stage === "queued") queued.push(claim.part);
+      else if (listed && claim.adopted) adopted.push(claim);
+      else if (listed && lacking > 0) lacking--;
+      else this.#decision.stop.push(claim.part);
+    }
+    lacking -= adopted.length;
+    for (const { part, stage } of adopted) {
+      if (lacking >= 0 || stage !== "held" || !isAwaited(part)) continue;
+      this.#decision.stop.push(part);
+      lacking++;
+    }
+    return { queued, lacking };
+  }
+
+  /** Returns how many parts the older workers lack. Each worker skips that many, so they ask for different parts. */
+  #skipped(): number {
+    return this.#surplus.slice(0, this.situation.rank).reduce((sum, surplus) => sum + Math.max(0, -surplus), 0);
+  }
+
+  #mayAsk(part: string): boolean {
+    return !this.#claimed.has(part) && !this.situation.isResting(part);
+  }
+
+  /** Adds the part to `tries`, unless the window is full. */
+  #try(part: string, tries: string[]): void {
+    if (this.#triesLeft-- > 0) tries.push(part);
+  }
+
+  /** Tries for up to `wanted` free parts. Returns how many it has found, including those beyond the window. */
+  #takeFree(wanted: number): number {
+    const first = this.#skipped();
+    let found = 0;
+    for (let i = 0; i < this.#free.length && found < wanted; i++) {
+      const part = this.situation.parts[this.#free[(first + i) % this.#free.length]];
+      if (!this.#mayAsk(part)) continue;
+      found++;
+      this.#claimed.add(part);
+      this.#try(part, this.#decision.take);
+    }
+    return found;
+  }
+
+  #adopt(): void {
+    for (const index of this.#free) {
+      const part = this.situation.parts[index];
+      if (!this.#mayAsk(part)) continue;
+      const waitMs = this.#untilAdoption(index);
+      if (waitMs > 0) this.#decision.againMs = Math.min(this.#decision.againMs || waitMs, waitMs);
+      else this.#try(part, this.#decision.adopt);
+    }
+  }
+
+  /** Returns how much longer the part at an index must stay free before this worker adopts it. */
+  #untilAdoption(index: number): number {
+    const { parts, seats, rank, quietMs } = this.situation;
+    const freeMs = this.situation.freeMs(parts[index]);
+    const distance = (rank + seats.length - (index % seats.length)) % seats.length;
+    const bitLength = 32 - Math.clz32(distance);
+    const delayMs = ADOPT_AFTER_MS + ADOPT_STEP_MS * Math.min(bitLength, MAX_STEPS);
+    const patienceMs = MAX_PATIENCE_MS + PATIENCE_PER_PART_MS * parts.length;
+    return Math.max(delayMs - freeMs, Math.min(QUIET_MS - quietMs, patienceMs - freeMs));
+  }
+
+  /** Keeps the worker in the queues of as many parts as it lacks, if their holders have a surplus. */
+  #queue(queued: string[], lacking: number): void {
+    for (const part of queued) {
+      const holder = this.#holderOf(part);
+      const isFutile = holder !== undefined && holder !== this.situation.rank && this.#surplus[holder] <= 0;
+      if (lacking <= 0 || isFutile) this.#decision.stop.push(part);
+      else lacking--;
+    }
+    if (lacking <= 0) return;
+    const [offers, first] = [this.#offers(), this.#skipped()];
+    for (let i = 0; i < Math.min(lacking, offers.length); i++) {
+      this.#decision.queue.push(offers[(first + i) % offers.length]);
+    }
+  }
+
+  /** Returns adopted parts that nobody waits for, and that their holders would give up besides the awaited ones. */
+  #offers(): string[] {
+    const { parts, rank, taken, isAwaited, isResting } = this.situation;
+    const spare = this.#surplus.slice();
+    const open: { part: string; holder: number }[] = [];
+    for (const part of parts) {
+      const holder = taken.get(part)?.adopted ? this.#holderOf(part) : undefined;
+      if (holder === undefined || holder === rank) continue;
+      if (isAwaited(part) || this.#claimed.has(part)) spare[holder]--;
+      else if (!isResting(part)) open.push({ part, holder });
+    }
+    return open.filter(({ holder }) => spare[holder]-- > 0).map(({ part }) => part);
+  }
+}
