@@ -53,15 +53,19 @@ func testObjects(t *testing.T, c cluster) {
 	server := s3test.Fake(t)
 	server.Bucket(t, "documents")
 	p := setUp(t, c, "s3.md")
-	p.environment = []string{
+	p.environment = awsEnvironment(server)
+	require.Equal(t, "one more line\n", p.output(t))
+	require.Equal(t, "one more line\none more line\n", p.output(t))
+}
+
+func awsEnvironment(server s3test.Server) []string {
+	return []string{
 		"AWS_REGION=us-east-1", "AWS_ACCESS_KEY_ID=" + server.Key, "AWS_SECRET_ACCESS_KEY=" + server.Secret,
 		"AWS_ENDPOINT_URL=" + server.URL,
 		// Nothing of the user's own account may take part.
 		"AWS_ENDPOINT_URL_S3=" + server.URL, "AWS_PROFILE=", "AWS_CONFIG_FILE=" + os.DevNull,
 		"AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull, "AWS_EC2_METADATA_DISABLED=true",
 	}
-	require.Equal(t, "one more line\n", p.output(t))
-	require.Equal(t, "one more line\none more line\n", p.output(t))
 }
 
 func TestSQL(t *testing.T) {

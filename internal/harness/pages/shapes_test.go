@@ -3,19 +3,21 @@
 package pages_test
 
 import (
+	"bufio"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
 
 const goFrame = `package main
 
-import ("context"; "fmt"; "lockd/client")
+import ("context"; "fmt"; "time"; "lockd/client")
+
+var _ time.Duration // not every example needs the package
 
 func main() {
 	ctx := context.Background()
@@ -52,11 +54,17 @@ func TestShapes(t *testing.T) {
 			require.NoError(t, p.command(language.prepare).Run())
 			onBothClusters(t, func(t *testing.T, c cluster) {
 				p.environment = append(c.environment, "TREE="+tree)
-				run := func(heading string) string {
+				example := func(heading string) string {
 					_, section, _ := strings.Cut(page, "\n## "+heading+"\n")
-					source := c.localize(fmt.Sprintf(language.frame, firstBlock(t, section, language.name)))
+					return firstBlock(t, section, language.name)
+				}
+				save := func(code string) {
+					source := c.localize(fmt.Sprintf(language.frame, code))
 					require.NotRegexp(t, othersServers, source)
-					require.NoError(t, os.WriteFile(filepath.Join(p.directory, language.file), []byte(source), 0o644))
+					p.save(t, language.file, source)
+				}
+				run := func(heading string) string {
+					save(example(heading))
 					return p.output(t)
 				}
 				require.NoError(t, c.lockd("acquire", "--ttl", "1h", "--seats", "5", "app/encoders").Run())
@@ -70,7 +78,26 @@ func TestShapes(t *testing.T) {
 				first, second := c.latestToken(t, "app/accounts/7"), c.latestToken(t, "app/accounts/3")
 				require.Equal(t, fmt.Sprintf("tokens %d %d\n", first, second), printed)
 				require.Greater(t, first, second, "a set is acquired in the order of its names")
+
+				// At five grants a second, the last call is 3 s after the first. With one seat, it would be 15 s.
+				save(strings.Repeat(strings.Replace(example("Limit a rate"), "err :=", "err =", 1), 16))
+				sent := p.timesOfLines(t)
+				require.Len(t, sent, 16)
+				require.WithinRange(t, sent[15], sent[0].Add(2*time.Second), sent[0].Add(12*time.Second))
 			})
 		})
 	}
+}
+
+// timesOfLines runs the program to its end, and returns when it has printed each line.
+func (p *program) timesOfLines(t *testing.T) (times []time.Time) {
+	command := p.command(p.last)
+	output, err := command.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, command.Start())
+	for lines := bufio.NewScanner(output); lines.Scan(); {
+		times = append(times, time.Now())
+	}
+	require.NoError(t, command.Wait())
+	return times
 }

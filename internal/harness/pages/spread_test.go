@@ -65,10 +65,14 @@ type shardWorkers struct {
 var shardKinds = []string{"./shards", "/usr/bin/python3 -B threads.py", "/usr/bin/python3 -B tasks.py", "node main.mjs"}
 
 func TestSpreadAmongRealWorkers(t *testing.T) {
-	if runtime.GOOS != "linux" || exec.Command("sh", "-c", "npm -v && /usr/bin/python3 -c 'import asyncpg, psycopg_pool'").Run() != nil {
-		t.Skip("SKIPPED: it needs Linux, npm, and Debian's python3-asyncpg, python3-psycopg and python3-psycopg-pool")
+	if runtime.GOOS != "linux" || exec.Command("sh", "-c", "npm -v && jq -V && /usr/bin/python3 -c 'import asyncpg, psycopg_pool'").Run() != nil {
+		t.Skip("SKIPPED: it needs Linux, npm, jq, and Debian's python3-asyncpg, python3-psycopg and python3-psycopg-pool")
 	}
 	w := prepareShardWorkers(t)
+	token := strings.TrimSpace(string(w.members.admin("acquire", "--quiet", "--ttl", "1h", "app/shards/parts/17")))
+	require.Len(t, w.unowned(), 255)
+	require.NotContains(t, w.unowned(), "17")
+	w.members.admin("release", "app/shards/parts/17", token)
 	for _, kind := range shardKinds {
 		w.step("join of "+kind, func() { w.start(kind) })
 	}
@@ -78,6 +82,8 @@ func TestSpreadAmongRealWorkers(t *testing.T) {
 			w.start(kind)
 		})
 	}
+	require.Empty(t, w.unowned())
+	w.requireNoRepeatedStep()
 	paused := w.running
 	w.step("SIGSTOP for all kinds", func() {
 		w.running = nil
@@ -101,10 +107,59 @@ func TestSpreadAmongRealWorkers(t *testing.T) {
 		w.running = w.running[len(shardKinds):]
 	})
 	w.step("an outage longer than the TTL", w.outage)
+	w.step("a failure of all work", w.failWork)
+	w.addShard()
+}
+
+// printSteps makes the page's programs print the shard and the position of each step that they begin.
+var printSteps = strings.NewReplacer(
+	"{ time.Sleep(time.Second) } //", `{ log.New(os.Stdout, "", 0).Println(shard, position); time.Sleep(time.Second) } //`,
+	"time.sleep(1)  #", `os.write(1, f"{shard} {position}\n".encode()); time.sleep(1)  #`,
+	"await asyncio.sleep(1)  #", `os.write(1, f"{shard} {position}\n".encode()); await asyncio.sleep(1)  #`,
+	"await sleep(1000); //", "console.log(`${shard} ${position}`); await sleep(1000); //",
+)
+
+// requireNoRepeatedStep holds as long as all handovers were orderly.
+func (w *shardWorkers) requireNoRepeatedStep() {
+	written := w.count("shard, generate_series(1, position)")
+	printed, err := os.ReadFile(filepath.Join(w.program.directory, "steps"))
+	require.NoError(w.t, err)
+	begun := map[string]bool{}
+	for step := range strings.Lines(string(printed)) {
+		require.False(w.t, begun[step], "a step was repeated: %s", step)
+		begun[step] = true
+	}
+	require.GreaterOrEqual(w.t, len(begun), written, "a program does not print its steps")
+}
+
+// unowned runs the page's command that lists the parts without an owner.
+func (w *shardWorkers) unowned() []string {
+	w.program.save(w.t, "unowned.sh", firstBlock(w.t, readPage(w.t, "docs/use/spread.md"), "bash"))
+	w.program.last = "bash unowned.sh"
+	return strings.Fields(w.program.output(w.t))
+}
+
+// failWork takes the table away for longer than a step lasts.
+func (w *shardWorkers) failWork() {
+	_, err := w.db.Exec("ALTER TABLE shard RENAME TO away")
+	require.NoError(w.t, err)
+	time.Sleep(2 * time.Second)
+	_, err = w.db.Exec("ALTER TABLE away RENAME TO shard")
+	require.NoError(w.t, err)
+}
+
+// addShard starts a worker with the page's function in place of its list, and then adds a shard that only it lists.
+func (w *shardWorkers) addShard() {
+	w.step("join of a worker with a function", func() { w.start("/usr/bin/python3 -B listing.py") })
+	_, err := w.db.Exec("INSERT INTO shard (name) VALUES ('new')")
+	require.NoError(w.t, err)
+	require.Eventually(w.t, func() bool { return w.count("shard WHERE name = 'new' AND position > 0") == 1 },
+		time.Minute, 250*time.Millisecond)
 }
 
 func prepareShardWorkers(t *testing.T) *shardWorkers {
-	page, database := readPage(t, "docs/use/spread.md"), fixture.PostgreSQL.Source(fixture.PostgreSQL.Address(t))
+	page := printSteps.Replace(readPage(t, "docs/use/spread.md"))
+	database := fixture.PostgreSQL.Source(fixture.PostgreSQL.Address(t))
 	db, err := sql.Open("pgx", database)
 	require.NoError(t, err)
 	t.Cleanup(func() { db.Close() })
@@ -113,7 +168,12 @@ func prepareShardWorkers(t *testing.T) *shardWorkers {
 
 	p := setUpShards(t)
 	_, withTasks, _ := strings.Cut(page, "\n## Python with asyncio\n")
-	p.save(t, "threads.py", firstBlock(t, page, "python"))
+	_, changing, _ := strings.Cut(page, "\n## Change the parts while the workers run\n")
+	threads := firstBlock(t, page, "python")
+	listing := firstBlock(t, changing, "python") + strings.Replace(threads, "[str(i) for i in range(256)]", "shards", 1)
+	p.save(t, "main.go", firstBlock(t, page, "go"))
+	p.save(t, "threads.py", threads)
+	p.save(t, "listing.py", listing)
 	p.save(t, "tasks.py", firstBlock(t, withTasks, "python"))
 	p.save(t, "main.mjs", firstBlock(t, page, "js"))
 	p.environment = []string{"TREE=" + tree, "PYTHONPATH=" + tree + "/clients/python", "DATABASE_URL=" + database}
@@ -126,7 +186,7 @@ func prepareShardWorkers(t *testing.T) *shardWorkers {
 
 func (w *shardWorkers) start(kind string) {
 	worker := &testbed.Process{}
-	require.NoError(w.t, worker.Start(w.program.command("exec "+kind)))
+	require.NoError(w.t, worker.Start(w.program.command("exec "+kind+" >>steps")))
 	w.t.Cleanup(worker.Kill)
 	w.running = append(w.running, worker)
 }
