@@ -39,7 +39,13 @@ func TestSpreadUnderSimulatedFaults(t *testing.T) {
 	p.last = "go get modernc.org/sqlite@v1.64.0 && go mod tidy && go test . >&2"
 	p.output(t)
 
+	// If no write times out, the token alone must protect the position.
 	guarded := firstBlock(t, readPage(t, "docs/use/spread.md"), "go")
+	guarded = strings.NewReplacer(" AND position < $3", "", "5*time.Second", "time.Hour").Replace(guarded)
+	p.save(t, "main.go", guarded)
+	p.last = "go test . >&2"
+	p.output(t)
+
 	p.save(t, "main.go", strings.NewReplacer("AND token <= $2", "", "AND token = $2", "AND $2 > 0").Replace(guarded))
 	output, err := p.command("go test .").Output()
 	require.Error(t, err)
