@@ -88,7 +88,8 @@ func TestJobsWithoutAGuard(t *testing.T) {
 }
 
 func queueVideos(t *testing.T, js jetstream.JetStream, videos ...string) jetstream.Stream {
-	stream, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "videos", Retention: jetstream.WorkQueuePolicy})
+	stream, err := js.CreateStream(t.Context(),
+		jetstream.StreamConfig{Name: "videos", Retention: jetstream.WorkQueuePolicy})
 	require.NoError(t, err)
 	_, err = stream.CreateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: "workers", MaxAckPending: -1})
 	require.NoError(t, err)

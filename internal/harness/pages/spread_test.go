@@ -71,7 +71,8 @@ type shardWorkers struct {
 var shardKinds = []string{"./shards", "/usr/bin/python3 -B threads.py", "/usr/bin/python3 -B tasks.py", "node main.mjs"}
 
 func TestSpreadAmongRealWorkers(t *testing.T) {
-	if runtime.GOOS != "linux" || exec.Command("sh", "-c", "npm -v && jq -V && /usr/bin/python3 -c 'import asyncpg, psycopg_pool'").Run() != nil {
+	const needs = "npm -v && jq -V && /usr/bin/python3 -c 'import asyncpg, psycopg_pool'"
+	if runtime.GOOS != "linux" || exec.Command("sh", "-c", needs).Run() != nil {
 		t.Skip("SKIPPED: it needs Linux, npm, jq, and Debian's python3-asyncpg, python3-psycopg and python3-psycopg-pool")
 	}
 	w := prepareShardWorkers(t)
@@ -119,7 +120,7 @@ func TestSpreadAmongRealWorkers(t *testing.T) {
 
 // printSteps makes the page's programs print the shard and the position of each step that they begin.
 var printSteps = strings.NewReplacer(
-	"{ time.Sleep(time.Second) } //", `{ log.New(os.Stdout, "", 0).Println(shard, position); time.Sleep(time.Second) } //`,
+	"(shard string, position int64) {", `(shard string, position int64) { log.New(os.Stdout, "", 0).Println(shard, position);`,
 	"time.sleep(1)  #", `os.write(1, f"{shard} {position}\n".encode()); time.sleep(1)  #`,
 	"await asyncio.sleep(1)  #", `os.write(1, f"{shard} {position}\n".encode()); await asyncio.sleep(1)  #`,
 	"await sleep(1000); //", "console.log(`${shard} ${position}`); await sleep(1000); //",
@@ -145,12 +146,19 @@ func (w *shardWorkers) unowned() []string {
 	return strings.Fields(w.program.output(w.t))
 }
 
-// failWork takes the table away for longer than a step lasts.
+// refuseWrites counts in a sequence, because the exception would roll back any other change.
+const refuseWrites = `
+CREATE SEQUENCE refusals;
+CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM nextval('refusals'); RAISE 'refused'; END$$;
+CREATE TRIGGER refuse BEFORE UPDATE OF position ON shard FOR EACH ROW EXECUTE FUNCTION refuse()`
+
+// failWork refuses as many writes as there are shards.
 func (w *shardWorkers) failWork() {
-	_, err := w.db.Exec("ALTER TABLE shard RENAME TO away")
+	_, err := w.db.Exec(refuseWrites)
 	require.NoError(w.t, err)
-	time.Sleep(2 * time.Second)
-	_, err = w.db.Exec("ALTER TABLE away RENAME TO shard")
+	require.Eventually(w.t, func() bool { return w.count("refusals WHERE last_value >= 256") == 1 },
+		time.Minute, 250*time.Millisecond)
+	_, err = w.db.Exec("DROP TRIGGER refuse ON shard")
 	require.NoError(w.t, err)
 }
 
