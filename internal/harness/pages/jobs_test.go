@@ -3,6 +3,7 @@
 package pages_test
 
 import (
+	"database/sql"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -16,25 +17,30 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"lockd/fence/jobfence/natsqueue/natstest"
 	"lockd/fence/s3fence/s3test"
+	"lockd/internal/harness/fixture"
 	"lockd/internal/harness/testbed"
 )
 
 // jobWorkers says how to install and run the workers of jobs.md that use no guard.
-var jobWorkers = []struct{ name, needs, file, prepare, run string }{
+var jobWorkers = []struct {
+	name, needs, file, prepare, run string
+	queue                           func(t *testing.T, videos ...string) videoQueue
+}{
 	{
-		"python", "python3 -c 'import ensurepip'", "main.py",
-		"python3 -m venv venv && venv/bin/pip install --quiet --no-compile boto3==1.44.5 nats-py==2.16.0",
-		"env PYTHONPATH=$TREE/clients/python venv/bin/python -B main.py",
+		"python", "micromamba --version", "main.py", // Debian's boto3 has no parameters for conditional writes
+		"micromamba create --quiet --yes --prefix ./python --channel conda-forge python=3.13 boto3 psycopg",
+		"env PYTHONPATH=$TREE/clients/python python/bin/python -B main.py", queueInTable,
 	},
 	{
 		"js", "npm -v", "main.mjs",
 		`"$TREE/clients/build" npm && npm install --prefix . --no-audit --ignore-scripts "$TREE"/clients/dist/*.tgz \
 		@aws-sdk/client-s3 @nats-io/jetstream@3.4.0 @nats-io/transport-node@3.4.0`,
-		"node main.mjs",
+		"node main.mjs", queueInNATS,
 	},
 }
 
@@ -49,7 +55,7 @@ func TestJobsWithoutAGuard(t *testing.T) {
 			}
 			p := &program{directory: t.TempDir(), environment: []string{"TREE=" + tree}}
 			require.NoError(t, p.command(language.prepare).Run())
-			c, js, store := startFromSetup(t), natstest.Start(t), s3test.Fake(t)
+			c, store := startFromSetup(t), s3test.Fake(t)
 			store.Bucket(t, "results")
 			results := store.URL + "/results/app/video/"
 			for _, video := range []string{"done", "raced"} {
@@ -57,23 +63,21 @@ func TestJobsWithoutAGuard(t *testing.T) {
 			}
 			var puts atomic.Int32
 			store.URL = hideResult(t, store.URL, "app/video/raced", &puts)
-			stream := queueVideos(t, js, "busy", "new", "done", "raced")
+			queue := language.queue(t, "busy", "new", "done", "raced")
 
-			source := strings.ReplaceAll(firstBlock(t, page, language.name), "nats://127.0.0.1:4222", js.Conn().ConnectedUrl())
+			source := strings.ReplaceAll(firstBlock(t, page, language.name), "nats://127.0.0.1:4222", queue.url)
 			require.NotRegexp(t, othersServers, source)
 			p.save(t, language.file, source)
 			p.environment = slices.Concat(p.environment, c.environment, awsEnvironment(store))
+			p.environment = append(p.environment, "DATABASE_URL="+queue.url)
 			token, err := c.lockd("acquire", "--quiet", "--ttl", "1h", "app/video/busy").Output()
 			require.NoError(t, err)
 			var worker testbed.Process
 			// boto3 takes an empty AWS_PROFILE for the name of a profile.
 			require.NoError(t, worker.Start(p.command("unset AWS_PROFILE; exec "+language.run)))
 			defer worker.Kill()
-			awaitJobs := func(left uint64) {
-				require.Eventually(t, func() bool {
-					info, err := stream.Info(t.Context())
-					return err == nil && info.State.Msgs == left
-				}, 2*time.Minute, 50*time.Millisecond)
+			awaitJobs := func(left int) {
+				require.Eventually(t, func() bool { return queue.length() == left }, 2*time.Minute, 50*time.Millisecond)
 			}
 			awaitJobs(1)
 			require.NoError(t, c.lockd("release", "app/video/busy", strings.TrimSpace(string(token))).Run())
@@ -87,7 +91,30 @@ func TestJobsWithoutAGuard(t *testing.T) {
 	}
 }
 
-func queueVideos(t *testing.T, js jetstream.JetStream, videos ...string) jetstream.Stream {
+type videoQueue struct {
+	url    string
+	length func() int
+}
+
+func queueInTable(t *testing.T, videos ...string) videoQueue {
+	database := fixture.PostgreSQL.Source(fixture.PostgreSQL.Address(t))
+	db, err := sql.Open("pgx", database)
+	require.NoError(t, err)
+	t.Cleanup(func() { db.Close() })
+	_, err = db.Exec(firstBlock(t, readPage(t, "docs/use/jobs.md"), "sql"))
+	require.NoError(t, err)
+	for _, video := range videos {
+		_, err := db.Exec("INSERT INTO job (id, data) VALUES ($1, 'raw')", "app/video/"+video)
+		require.NoError(t, err)
+	}
+	return videoQueue{database, func() (length int) {
+		assert.NoError(t, db.QueryRow("SELECT count(*) FROM job").Scan(&length))
+		return length
+	}}
+}
+
+func queueInNATS(t *testing.T, videos ...string) videoQueue {
+	js := natstest.Start(t)
 	stream, err := js.CreateStream(t.Context(),
 		jetstream.StreamConfig{Name: "videos", Retention: jetstream.WorkQueuePolicy})
 	require.NoError(t, err)
@@ -97,7 +124,13 @@ func queueVideos(t *testing.T, js jetstream.JetStream, videos ...string) jetstre
 		_, err := js.Publish(t.Context(), "videos", []byte("raw"), jetstream.WithMsgID("app/video/"+video))
 		require.NoError(t, err)
 	}
-	return stream
+	return videoQueue{js.Conn().ConnectedUrl(), func() int {
+		info, err := stream.Info(t.Context())
+		if !assert.NoError(t, err) {
+			return -1
+		}
+		return int(info.State.Msgs)
+	}}
 }
 
 // hideResult returns the URL of a proxy for store that counts the PUTs, and answers a HEAD of key with 404.
