@@ -120,7 +120,7 @@ func TestSpreadAmongRealWorkers(t *testing.T) {
 
 // printSteps makes the page's programs print the shard and the position of each step that they begin.
 var printSteps = strings.NewReplacer(
-	"(shard string, position int64) {", `(shard string, position int64) { log.New(os.Stdout, "", 0).Println(shard, position);`,
+	"position int64) {", `position int64) { log.New(os.Stdout, "", 0).Println(shard, position);`,
 	"time.sleep(1)  #", `os.write(1, f"{shard} {position}\n".encode()); time.sleep(1)  #`,
 	"await asyncio.sleep(1)  #", `os.write(1, f"{shard} {position}\n".encode()); await asyncio.sleep(1)  #`,
 	"await sleep(1000); //", "console.log(`${shard} ${position}`); await sleep(1000); //",
@@ -149,7 +149,8 @@ func (w *shardWorkers) unowned() []string {
 // refuseWrites counts in a sequence, because the exception would roll back any other change.
 const refuseWrites = `
 CREATE SEQUENCE refusals;
-CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM nextval('refusals'); RAISE 'refused'; END$$;
+CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql
+	AS $$BEGIN PERFORM nextval('refusals'); RAISE 'refused'; END$$;
 CREATE TRIGGER refuse BEFORE UPDATE OF position ON shard FOR EACH ROW EXECUTE FUNCTION refuse()`
 
 // failWork refuses as many writes as there are shards.
