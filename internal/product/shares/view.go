@@ -20,15 +20,28 @@ func Value(seat uint64, adopted bool) string {
 
 // View is what a watch has told the worker at one seat of its group. Its times are on that worker's clock.
 type View struct {
-	seat    uint64
-	parts   []string
-	seats   []uint64
-	taken   map[string]Lock
-	waiters map[string][]uint64      // their places, by part
-	since   map[string]time.Duration // for each listed part, when it was listed or last became free
-	tookAt  time.Duration            // see Worker.Quiet
-	synced  bool
+	seat         uint64
+	parts        []string
+	seats        []uint64
+	taken        map[string]Lock
+	waiters      map[string][]uint64 // their places, by part
+	since        map[string]moment   // for each listed part, when it was listed or last became free
+	tookAt       time.Duration       // see Worker.Quiet
+	takes        int                 // how often other workers have taken a part without adopting it
+	refusedUntil time.Duration       // see Worker.Refused
+	synced       bool
 }
+
+type moment struct {
+	at    time.Duration
+	takes int
+}
+
+// refusalMemory is for how long a refusal counts. It is longer than a worker's pause after one.
+const refusalMemory = 5 * time.Second
+
+// Refused notes that the servers have refused a request for a part, for another reason than a busy lock.
+func (v *View) Refused(now time.Duration) { v.refusedUntil = now + refusalMemory }
 
 // NewView returns a view whose watch has not begun.
 func NewView(seat uint64) *View {
@@ -46,17 +59,17 @@ func (v *View) Reset() {
 func (v *View) Synced(now time.Duration) {
 	v.synced = true
 	for _, part := range v.parts {
-		v.since[part] = now
+		v.since[part] = moment{now, v.takes}
 	}
 }
 
 // List sets the worker's parts.
 func (v *View) List(now time.Duration, parts []string) {
-	since := make(map[string]time.Duration, len(parts))
+	since := make(map[string]moment, len(parts))
 	for _, part := range parts {
 		at, listed := v.since[part]
 		if since[part] = at; !listed {
-			since[part] = now
+			since[part] = moment{now, v.takes}
 		}
 	}
 	v.parts, v.since = parts, since
@@ -87,7 +100,7 @@ func (v *View) Granted(now time.Duration, part string, place uint64, value strin
 	number, adopted := strings.CutSuffix(value, adoptedMark)
 	seat, _ := strconv.ParseUint(number, 10, 64)
 	if v.taken[part] = (Lock{seat, adopted}); !adopted && seat != v.seat {
-		v.tookAt = now
+		v.tookAt, v.takes = now, v.takes+1
 	}
 	v.Queued(part, place, false)
 }
@@ -96,7 +109,7 @@ func (v *View) Granted(now time.Duration, part string, place uint64, value strin
 func (v *View) Freed(now time.Duration, part string) {
 	delete(v.taken, part)
 	if _, listed := v.since[part]; listed {
-		v.since[part] = now
+		v.since[part] = moment{now, v.takes}
 	}
 }
 
@@ -108,8 +121,10 @@ func (v *View) Decide(now time.Duration, mine []Claim, resting func(part string)
 	}
 	return Worker{
 		Parts: v.parts, Seats: v.seats, Rank: rank, Mine: mine, Taken: v.taken, Resting: resting, Quiet: now - v.tookAt,
-		Listed:  func(part string) bool { _, listed := v.since[part]; return listed },
-		Awaited: func(part string) bool { return len(v.waiters[part]) > 0 },
-		FreeFor: func(part string) time.Duration { return now - v.since[part] },
+		Listed:     func(part string) bool { _, listed := v.since[part]; return listed },
+		Awaited:    func(part string) bool { return len(v.waiters[part]) > 0 },
+		FreeFor:    func(part string) time.Duration { return now - v.since[part].at },
+		TakenSince: func(part string) int { return v.takes - v.since[part].takes },
+		Refused:    now < v.refusedUntil,
 	}.Decide()
 }
