@@ -10,10 +10,11 @@ from collections.abc import Container, Iterable, Sequence
 from ._errors import InvalidText
 from ._events import Event
 from ._request import check_name
-from ._spread_shares import Claim, Decision, State, Taken, decide
+from ._spread_shares import Claim, Decision, Moment, State, Taken, decide
 
 SEATS = 10_000
 MAX_PARTS = 100_000
+REFUSAL_MEMORY = 5000  # for how many ms a refusal counts; it is longer than a worker's pause after one
 ADOPTED = " adopted"  # follows the token of the holder's seat in the value of an adopted part's lock
 
 
@@ -59,8 +60,9 @@ class View:
 
     def __init__(self, group: Group, seat: int) -> None:
         self._group, self._seat, self._took_at = group, seat, 0
+        self._takes = self._refused_until = 0
         self._parts: tuple[str, ...] = ()
-        self._free_since: dict[str, int] = {}
+        self._free_since: dict[str, Moment] = {}
         self.synced = False
         self.seats: set[int] = set()
         self.taken: dict[str, Taken] = {}
@@ -70,13 +72,17 @@ class View:
         """Returns the value with which this worker asks for a part."""
         return f"{self._seat}{ADOPTED if adopted else ''}"
 
+    def refused(self, now: int) -> None:
+        """Notes that the servers have refused a request for a part, for another reason than a busy lock."""
+        self._refused_until = now + REFUSAL_MEMORY
+
     def apply(self, event: Event, now: int) -> None:
         holds = event.kind in ("present", "granted", "revoked") and event.token != 0
         frees = event.kind == "freed" or (event.kind == "ended" and not event.kept)
         if event.kind == "reset":
             self.synced, self.seats, self.taken, self.waiters = False, set(), {}, {}
         elif event.kind == "synced":  # nobody knows for how long the other parts have been free
-            self.synced, self._free_since = True, dict.fromkeys(self._parts, now)
+            self.synced, self._free_since = True, dict.fromkeys(self._parts, Moment(now, self._takes))
         elif event.name == self._group.workers and holds:
             self.seats.add(event.token)
         elif event.name == self._group.workers and frees:
@@ -93,27 +99,38 @@ class View:
     def decide(self, now: int, mine: Iterable[Claim], resting: Container[str]) -> Decision:
         """Applies the rule. It decides nothing until the view is complete and shows the worker's own seat."""
         if self._parts is not self._group.parts:
-            self._parts = self._group.parts
-            self._free_since = {part: self._free_since.get(part, now) for part in self._parts}
+            self._parts, listed = self._group.parts, Moment(now, self._takes)
+            self._free_since = {part: self._free_since.get(part, listed) for part in self._parts}
         if not self.synced or self._seat not in self.seats:
             return Decision()
         seats = sorted(self.seats)
-        rank, since = seats.index(self._seat), self._free_since
-        return decide(
-            State(self._parts, seats, rank, mine, self.taken, self.waiters, resting, since, self._took_at, now)
+        state = State(
+            parts=self._parts,
+            seats=seats,
+            rank=seats.index(self._seat),
+            mine=mine,
+            taken=self.taken,
+            awaited=self.waiters,
+            resting=resting,
+            free_since=self._free_since,
+            took_at=self._took_at,
+            takes=self._takes,
+            refused=now < self._refused_until,
+            now=now,
         )
+        return decide(state)
 
     def _granted(self, part: str, event: Event, now: int) -> None:
         number = event.value.removesuffix(ADOPTED)  # workers of 0.7.0 set no value
         taken = self.taken[part] = Taken(int(number) if number.isdecimal() else 0, number != event.value)
         if not taken.adopted and taken.seat != self._seat:
-            self._took_at = now
+            self._took_at, self._takes = now, self._takes + 1
         self._queued(part, event.place, waits=False)
 
     def _freed(self, part: str, now: int) -> None:
         self.taken.pop(part, None)
         if part in self._free_since:
-            self._free_since[part] = now
+            self._free_since[part] = Moment(now, self._takes)
 
     def _queued(self, part: str, place: int, *, waits: bool) -> None:
         if waits:

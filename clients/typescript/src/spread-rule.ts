@@ -6,7 +6,10 @@
 // them like others, they would be free again. So it gives an adopted part up only when a worker that lacks parts queues
 // for it. Each such move brings both workers nearer to their shares, so the group comes to rest.
 
-/** Limits a worker's unanswered tries. Others can't see them, so each may collide with one of theirs. */
+/**
+ * Limits a worker's unanswered tries. Others can't see them, so each may collide with one of theirs. It also limits the
+ * worker's waiters, or they would use up the quota that ordinary locks need.
+ */
 const WINDOW = 256;
 
 // A part is adopted first by the worker that it is dealt to, and some steps later by others, so that they don't all try
@@ -16,7 +19,7 @@ const ADOPT_STEP_MS = 150;
 const MAX_STEPS = 4;
 
 // While others still take their shares, an adoption would only have to be handed back. So it waits until they have
-// paused for QUIET_MS, but for no longer than MAX_PATIENCE_MS, and PATIENCE_PER_PART_MS for each part of the list.
+// paused for QUIET_MS, but for no longer than MAX_PATIENCE_MS, and PATIENCE_PER_PART_MS for each part taken meanwhile.
 const QUIET_MS = 300;
 const MAX_PATIENCE_MS = 2000;
 const PATIENCE_PER_PART_MS = 1;
@@ -53,6 +56,10 @@ export interface Situation {
   isResting(part: string): boolean;
   /** For how long a part that is not taken has been free. */
   freeMs(part: string): number;
+  /** How many parts others have taken in that time without adopting them. */
+  takenSince(part: string): number;
+  /** The servers have lately refused one of its requests, as at a quota. */
+  refused: boolean;
   /** The time since another worker has last taken a part without adopting it. */
   quietMs: number;
 }
@@ -176,7 +183,12 @@ class Deciding {
     return found;
   }
 
+  /** Tries only one part at a time after a refusal. At a quota, parts stay free however many workers try them. */
   #adopt(): void {
+    if (this.situation.refused) {
+      this.#triesLeft = Math.min(this.#triesLeft, 1);
+      if (this.situation.mine.some(({ adopted, stage }) => adopted && stage === "trying")) return;
+    }
     for (const index of this.#free) {
       const part = this.situation.parts[index];
       if (!this.#mayAsk(part)) continue;
@@ -193,21 +205,22 @@ class Deciding {
     const distance = (rank + seats.length - (index % seats.length)) % seats.length;
     const bitLength = 32 - Math.clz32(distance);
     const delayMs = ADOPT_AFTER_MS + ADOPT_STEP_MS * Math.min(bitLength, MAX_STEPS);
-    const patienceMs = MAX_PATIENCE_MS + PATIENCE_PER_PART_MS * parts.length;
+    const patienceMs = MAX_PATIENCE_MS + PATIENCE_PER_PART_MS * this.situation.takenSince(parts[index]);
     return Math.max(delayMs - freeMs, Math.min(QUIET_MS - quietMs, patienceMs - freeMs));
   }
 
   /** Keeps the worker in the queues of as many parts as it lacks, if their holders have a surplus. */
   #queue(queued: string[], lacking: number): void {
+    let room = WINDOW;
     for (const part of queued) {
       const holder = this.#holderOf(part);
       const isFutile = holder !== undefined && holder !== this.situation.rank && this.#surplus[holder] <= 0;
       if (lacking <= 0 || isFutile) this.#decision.stop.push(part);
-      else lacking--;
+      else [lacking, room] = [lacking - 1, room - 1];
     }
     if (lacking <= 0) return;
     const [offers, first] = [this.#offers(), this.#skipped()];
-    for (let i = 0; i < Math.min(lacking, offers.length); i++) {
+    for (let i = 0; i < Math.min(lacking, room, offers.length); i++) {
       this.#decision.queue.push(offers[(first + i) % offers.length]);
     }
   }

@@ -9,6 +9,8 @@ export const seatName = (group: string): string => `${group}/workers`;
 export const partName = (group: string, part: string): string => `${group}/parts/${part}`;
 
 const ADOPTED_MARK = " adopted";
+/** For how long a refusal counts. It is longer than a worker's pause after one. */
+const REFUSAL_MEMORY_MS = 5000;
 
 /** Returns the value with which the worker at a seat asks for a part. */
 export const partValue = (seat: bigint, adopted: boolean): string => `${seat}${adopted ? ADOPTED_MARK : ""}`;
@@ -30,10 +32,13 @@ export class View {
   /** The places of the waiters, by part. */
   readonly #waiters = new Map<string, Set<bigint>>();
   #parts: readonly string[] = [];
-  /** For each listed part, when it was listed or last became free. */
-  #since = new Map<string, number>();
+  /** For each listed part, when it was listed or last became free, and `#takes` at that time. */
+  #since = new Map<string, { at: number; takes: number }>();
   /** When another worker has last taken a part without adopting it. */
   #tookAt = -Infinity;
+  /** How often other workers have done so. */
+  #takes = 0;
+  #refusedUntil = -Infinity;
   #isSynced = false;
 
   constructor(
@@ -44,7 +49,12 @@ export class View {
   /** Sets the worker's parts. */
   list(now: number, parts: readonly string[]): void {
     this.#parts = parts;
-    this.#since = new Map(parts.map((part) => [part, this.#since.get(part) ?? now]));
+    this.#since = new Map(parts.map((part) => [part, this.#since.get(part) ?? { at: now, takes: this.#takes }]));
+  }
+
+  /** Notes that the servers have refused a request for a part, for another reason than a busy lock. */
+  refused(now: number): void {
+    this.#refusedUntil = now + REFUSAL_MEMORY_MS;
   }
 
   apply(now: number, event: WatchEvent): void {
@@ -69,7 +79,9 @@ export class View {
       isListed: (part) => this.#since.has(part),
       isAwaited: (part) => this.#waiters.has(part),
       isResting,
-      freeMs: (part) => now - (this.#since.get(part) ?? now),
+      freeMs: (part) => now - (this.#since.get(part)?.at ?? now),
+      takenSince: (part) => this.#takes - (this.#since.get(part)?.takes ?? this.#takes),
+      refused: now < this.#refusedUntil,
       quietMs: now - this.#tookAt,
     });
   }
@@ -84,7 +96,7 @@ export class View {
   /** The watch does not say for how long the parts that it has not listed have been free. */
   #sync(now: number): void {
     this.#isSynced = true;
-    for (const part of this.#parts) this.#since.set(part, now);
+    for (const part of this.#parts) this.#since.set(part, { at: now, takes: this.#takes });
   }
 
   #applyToSeat(event: WatchEvent): void {
@@ -103,13 +115,13 @@ export class View {
   #grant(now: number, part: string, { value, place }: WatchEvent): void {
     const taken = parseValue(value);
     this.#taken.set(part, taken);
-    if (!taken.adopted && taken.seat !== this.seat) this.#tookAt = now;
+    if (!taken.adopted && taken.seat !== this.seat) [this.#tookAt, this.#takes] = [now, this.#takes + 1];
     this.#removeWaiter(part, place);
   }
 
   #free(now: number, part: string): void {
     this.#taken.delete(part);
-    if (this.#since.has(part)) this.#since.set(part, now);
+    if (this.#since.has(part)) this.#since.set(part, { at: now, takes: this.#takes });
   }
 
   #addWaiter(part: string, place: bigint): void {

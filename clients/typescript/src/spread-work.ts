@@ -37,7 +37,9 @@ export async function keepWorking(task: Task, clock = { now: steady, pause }): P
       if (retry === 0 || now - began >= MAX_FAILING_MS) [failingSince, retry] = [now, 0];
       const givesUp = now - failingSince >= MAX_FAILING_MS;
       const outcome = givesUp ? " for a minute, so its part is released" : ", and is called again";
-      task.warn(`the work of ${task.name} has failed${outcome}: ${messageOf(error)}`);
+      const { stack } = Object(error);
+      const trace = retry === 0 && typeof stack === "string" ? `\n${stack}` : "";
+      task.warn(`the work of ${task.name} has failed${outcome}: ${messageOf(error)}${trace}`);
       if (givesUp) return "failed";
     }
     await clock.pause(backoffMs(retry), task.signal);

@@ -22,6 +22,8 @@ function situationOf(vector) {
     isAwaited: (part) => awaited.includes(part),
     isResting: (part) => resting.includes(part),
     freeMs: (part) => freeMs[part] ?? 0,
+    takenSince: (part) => vector.takenSince?.[part] ?? 0,
+    refused: vector.refused ?? false,
     quietMs: vector.quietMs ?? 0,
   };
 }
@@ -82,6 +84,15 @@ test("a part is adopted by the time since it became free, and given up only whil
   assert.deepEqual(decideAt(7000, mine), nothing);
 });
 
+test("a worker queues only for a window of parts", () => {
+  const parts = Array.from({ length: 1000 }, (_, index) => String(index));
+  const { apply, decideAt } = viewOf(2n, parts);
+  for (const token of [1n, 2n]) apply("present", "g/workers", { token });
+  for (const part of parts) apply("present", `g/parts/${part}`, { token: 3n, value: "1 adopted" });
+  apply("synced");
+  assert.equal(decideAt(0, [{ part: "0", stage: "queued", adopted: false }]).queue.length, 255);
+});
+
 /** Runs work that always fails on a simulated clock. Its calls take `durations`, and later ones take no time. */
 async function failFor(t, random, durations = []) {
   t.mock.method(Math, "random", () => random);
@@ -98,7 +109,7 @@ async function failFor(t, random, durations = []) {
   const { signal } = new AbortController();
   const task = { name: "g/parts/a", lock: { held: true }, signal, work, warn: (message) => warnings.push(message) };
   assert.equal(await keepWorking(task, { now: () => now, pause }), "failed");
-  assert.match(warnings.at(-1), /g\/parts\/a has failed for a minute, so its part is released: no database/);
+  assert.match(warnings.at(-1), /g\/parts\/a has failed for a minute, so its part is released: no database$/);
   return pauses;
 }
 

@@ -154,9 +154,9 @@ test("work that fails is logged and called again under the same lock, and the ot
   await until(() => calls.length === 3);
   const [failed, repeated] = callsOf("a");
   assert.deepEqual([partsOf(worker), repeated.lock.token, repeated.lock.held], ["a,b", failed.lock.token, true]);
-  assert.deepEqual(worker.warned(/failed/), [
-    "lockd: the work of error/parts/a has failed, and is called again: no database",
-  ]);
+  const [warning, ...others] = worker.warned(/failed/);
+  assert.match(warning, /^lockd: the work of error\/parts\/a has failed, and is called again: no database\n.*\n +at /);
+  assert.deepEqual(others, []);
   await worker.leave();
 });
 
@@ -316,6 +316,22 @@ for (const [code, pauseMs, nextPart] of [
     assert.ok(asked.findLast(({ name }) => name === "g/parts/a").at - asked[0].at > pauseMs / 2);
   });
 }
+
+test("after a refusal, a worker adopts only one part at a time", async (t) => {
+  const [end, { decide }] = [new AbortController(), View.prototype];
+  let [aheadMs, adoptions] = [0, 0];
+  t.mock.method(View.prototype, "decide", function (now, ...others) {
+    return decide.call(this, now + aheadMs, ...others);
+  });
+  const client = mockClient([1n, 2n], (name, { value }) => {
+    aheadMs = 2000;
+    if (value.endsWith("adopted") && adoptions++ === 0) setImmediate(() => end.abort());
+    throw new lockd.LockError("unavailable", name);
+  });
+  const request = { group: "g", parts: numbers(6), ttlMs };
+  await new Spread(client, request, () => {}).run(new AbortController().signal, end.signal);
+  assert.equal(adoptions, 1);
+});
 
 test("a worker with 100,000 parts has only 256 unanswered tries", async () => {
   const end = new AbortController();
