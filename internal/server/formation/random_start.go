@@ -9,7 +9,7 @@ import (
 	"lockd/wal"
 )
 
-// offersRandomStart is Hello.Version of a member that has no cluster yet. Without it, the previous release would begin
+// offersRandomStart is Hello.Version of a member that has no cluster yet. Without it, release 0.7.0 would begin
 // its log at index 1.
 const offersRandomStart = lockfsm.Oldest
 
