@@ -51,7 +51,7 @@ var operatorPages = []operatorPage{
 	{name: "operate/proxies.md"},
 	{name: "operate/sizing.md"},
 	{name: "operate/status.md"},
-	{name: "operate/upgrade.md", release: "7e8a3b81"}, // the previous release
+	{name: "operate/upgrade.md", release: "7e8a3b81"}, // 0.7.0, from which the page upgrades
 	{name: "operate/web-page.md", replace: []string{"$ lockd ui", "$ first-line lockd ui"}},
 	{name: "operate/disks.md"},
 	{name: "runbook.md", replace: []string{"5be20d7741a9c86f", "$(incarnation 3)"}},

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	tree "lockd/internal/sys/release"
 )
 
 // The way back is open until the last member is upgraded, which may raise the cluster version.
@@ -16,6 +18,7 @@ func TestReleasedBinaryIsUpgradedAndRestoredWithoutOtherWarnings(t *testing.T) {
 	c, builds := startSecured(t, old, enforcing), threeOf(old)
 	h := startHolder(t, c.commands, "job")
 	h.token()
+	versionsDiffer := previous(t) != tree.Version // not between a release and the beginning of the next version
 	for _, step := range []struct {
 		member int
 		to     build
@@ -25,7 +28,7 @@ func TestReleasedBinaryIsUpgradedAndRestoredWithoutOtherWarnings(t *testing.T) {
 		c.Members[step.member].AwaitReady()
 		warnings := warningsWithASpare(t, c.commands)
 		t.Logf("member %d is restarted: %q", step.member+1, warnings)
-		if slices.Contains(builds, old) && slices.Contains(builds, current) {
+		if versionsDiffer && slices.Contains(builds, old) && slices.Contains(builds, current) {
 			require.Len(t, warnings, 1)
 			require.Contains(t, warnings[0], "different releases")
 		} else {
