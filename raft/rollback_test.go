@@ -46,6 +46,28 @@ func TestOneOfTwoVotersIsRepairedWithoutAbstaining(t *testing.T) {
 	require.Empty(t, only[*RolledBack](s.outbox, 2), "nor is it told when a third voter has joined")
 }
 
+func TestNoChangeDependsOnAMemberThatIsToldOfItsRollback(t *testing.T) {
+	rollBackAndRepair := func(s *solo, id ID) {
+		last := s.log.last()
+		s.hear(id, &Mismatch{Term: s.Term(), Round: s.lead.round, PrevIndex: last, Last: 0}) // begins a round
+		later := one[*Append](t, s.wait(s.config.Heartbeat), id).Round
+		one[*RolledBack](t, s.hear(id, &Mismatch{Term: s.Term(), Round: later, PrevIndex: last, Last: 0}), id)
+		s.hear(id, &Appended{Term: s.Term(), Round: later, Match: last})
+	}
+
+	s := established(t, 1)
+	s.change(Change{Add: membersOf(2)})
+	s.hear(2, &Appended{Term: s.Term(), Round: s.lead.round, Match: s.log.last() - 1})
+	rollBackAndRepair(s, 2)
+	require.Len(t, s.members().Learners, 1, "it has caught up, and is not promoted")
+	s.refusesChange(Change{Promote: []ID{2}}, ErrQuiet)
+
+	s = established(t, 3)
+	rollBackAndRepair(s, 2)
+	s.refusesChange(Change{Remove: []ID{3}}, ErrQuiet)
+	s.change(Change{Remove: []ID{2}})
+}
+
 // A follower whose log conflicts may name any end of it, the highest index too.
 func TestARollbackIsProbedWhereverTheFollowersLogEnds(t *testing.T) {
 	s := established(t, 3)

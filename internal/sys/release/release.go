@@ -4,4 +4,4 @@ package release
 
 // Version is the number of the release that this tree is, or, with the suffix "-dev", will become. The client packages
 // and the changelog repeat it, and this package's tests fail if they disagree.
-const Version = "0.8.0"
+const Version = "0.9.0-dev"
