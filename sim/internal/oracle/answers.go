@@ -64,8 +64,9 @@ func (j *Judge) checkContent(m *process, c *call, answer api.Answer) {
 		lags := m.server.Machine().Revision() < c.applied+c.behind && m.server.Behind() > 0
 		report(unless(!progress || !lags, "it has lacked committed entries all the while"))
 	case api.HistoryListed: // CheckLockHistory checks it
-	case api.Transferred:
-		report(unless(a.Leader != m.id && a.Leader != 0 && a.Leader == m.Status().Leader, "that is not the new leader"))
+	case api.Transferred: // a server may answer in one step, and lose the new leader in the next, before the drain
+		followed := a.Leader == m.Status().Leader || slices.Contains(m.formerLeaders, a.Leader)
+		report(unless(a.Leader != m.id && a.Leader != 0 && followed, "that is not the new leader"))
 	case api.MembersChanged:
 		report(j.wrongChange(c.Request.(api.ChangeMembers).Change, a.Membership))
 	case api.Inspected:

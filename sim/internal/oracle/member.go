@@ -39,6 +39,7 @@ type serving struct {
 	busyThrough     server.CallID // calls up to this one may have met a limit
 	loadedThrough   server.CallID // calls up to this one may have waited for log capacity
 	leader          raft.ID       // the leader that it knew after the last step
+	formerLeaders   []raft.ID     // the leaders that it has lost since the last drain
 	term            raft.Term
 	leaderLostAt    time.Duration
 	writesPausedAt  time.Duration // when it was last in a transfer, or knew no leader
@@ -169,7 +170,7 @@ func (j *Judge) noteLeader(m *process) {
 	}
 	m.holdsUntil = 0
 	if m.leader != 0 {
-		m.leaderLostAt = m.Now()
+		m.leaderLostAt, m.formerLeaders = m.Now(), append(m.formerLeaders, m.leader)
 	}
 	if node.Leader() == 0 && m.leader != 0 && m.leader != m.id {
 		m.holdsUntil = m.Now() + j.settings.Server.LeaderWait
@@ -304,6 +305,7 @@ func (j *Judge) Replied(member Member) {
 		j.checkReportsAndDuties(m)
 	}
 	j.checkStopping(m)
+	m.formerLeaders = m.formerLeaders[:0]
 	if status.Since != m.since && m.since != 0 && !m.output.Membership {
 		j.fail(promise.Status, "server %d has another membership, and does not tell its shell", m.id)
 	}
