@@ -21,8 +21,8 @@ var (
 	ErrNotInside   = errors.New("raft: no such node belongs to the cluster")
 	ErrNoLearner   = errors.New("raft: no node of that number is a learner")
 	// ErrQuiet means that too few voters of the new membership are healthy to form a quorum. A voter is healthy if it
-	// has recently answered the leader and is storing the entries that the leader sends. If the leader made such a
-	// change, the cluster could not commit anything, perhaps permanently.
+	// has recently answered the leader, is storing the entries that the leader sends, and is not being told of a
+	// rollback. If the leader made such a change, the cluster could not commit anything, perhaps permanently.
 	ErrQuiet       = errors.New("raft: too few of those that would vote have been heard lately, and keep up with the log")
 	ErrNobodyVotes = errors.New("raft: nobody would be left to vote")
 	ErrTooMany     = errors.New("raft: the cluster has as many nodes as it may have")
