@@ -76,7 +76,7 @@ func (n *Node) change(change Change) (Index, error) {
 	}
 	// The new membership is in force as soon as it is appended. If no quorum of it were answering, the cluster could
 	// commit nothing more, not even a change back. So require that such a quorum has answered recently.
-	if n.now-time.Duration(n.quorumValueIn(&next, (*Node).answeredOf)) >= n.ElectionTimeout() {
+	if n.quorumValueIn(&next, (*Node).healthOf) == 0 {
 		return 0, ErrQuiet
 	}
 	return n.appendMembership(next), nil

@@ -523,6 +523,17 @@ func TestAChangeNeedsVotersThatStoreEntries(t *testing.T) {
 	}
 }
 
+// A process's clock starts near zero, and a transfer may make it the leader within its first election timeout.
+func TestAChangeDoesNotCountOnASilentVoterRightAfterTheStart(t *testing.T) {
+	s := newSolo(t, foundation(3))
+	s.randomizedTimeout = 0
+	s.takeLead()
+	s.appended(2, 2)
+	require.Zero(t, s.clock)
+	s.refusesChange(Change{Remove: []ID{2}}, ErrQuiet)
+	s.change(Change{Remove: []ID{3}}) // member 2 has answered at time zero, which counts
+}
+
 // In a cluster that has been idle, a follower is not stuck just because another one has stored a new entry first.
 func TestAFollowerThatLacksOnlyANewEntryIsNotStuck(t *testing.T) {
 	s := established(t, 3)
