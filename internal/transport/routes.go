@@ -77,7 +77,7 @@ func (r *route) plainParameters(query string, response http.Header) (string, err
 	}
 	if r.method == http.MethodPost {
 		warn(response, "ignored the parameters in the URL: the fields of a POST stand in its body")
-		return query, nil
+		return query, r.checkDropped(values)
 	}
 	known, ignored := url.Values{}, []string(nil)
 	for name, texts := range values {
@@ -99,4 +99,16 @@ func (r *route) plainParameters(query string, response http.Header) (string, err
 		warn(response, "ignored the unknown parameters "+shortList(ignored))
 	}
 	return known.Encode(), nil
+}
+
+// checkDropped refuses the URL parameters of a POST if the call would grant another lock without them.
+func (r *route) checkDropped(parameters url.Values) error {
+	for name, values := range parameters {
+		for _, value := range values {
+			if calls := callsWithTerm(r.request, name, value); calls != "" {
+				return fmt.Errorf("%q is in the URL, but the fields of a POST stand in its body: see %s", name, calls)
+			}
+		}
+	}
+	return nil
 }
