@@ -345,6 +345,23 @@ tests:
               summary: "lockd: the state takes 95% of its limit"
               runbook: docs/runbook.md#lockdmemorynearlimit
 
+  - name: sessions alert before grabs are refused, but not those of a member that is cut off
+    interval: 1m
+    input_series:
+      - {series: 'lockd_sessions{job="lockd", instance="a"}', values: 202499 202500x4}
+      - {series: 'lockd_leader{job="lockd", instance="a"}', values: 1x5}
+      - {series: 'lockd_sessions{job="lockd", instance="b"}', values: 225000x5}
+      - {series: 'lockd_leader{job="lockd", instance="b"}', values: 0x5}
+    alert_rule_test:
+      - {alertname: LockdSessionsNearLimit, eval_time: 2m}
+      - alertname: LockdSessionsNearLimit
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: lockd, severity: warning}
+            exp_annotations:
+              summary: "lockd: 202500 sessions are open, and grabs are refused from 225000 on"
+              runbook: docs/runbook.md#lockdsessionsnearlimit
+
   - name: evictions alert if they go on
     interval: 1m
     input_series:

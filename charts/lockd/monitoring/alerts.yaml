@@ -162,6 +162,16 @@ groups:
           summary: "{{ $labels.job }}: the state takes {{ $value | humanizePercentage }} of its limit"
           runbook: docs/runbook.md#lockdmemorynearlimit
 
+      - alert: LockdSessionsNearLimit
+        # A member without a leader is left out, because it still shows the sessions of the moment when it was cut off.
+        expr: |
+          max by (namespace, job) (lockd_sessions{job=~"lockd.*"} and on (job, instance) lockd_leader{job=~"lockd.*"} > 0) >= 202500
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ $value }} sessions are open, and grabs are refused from 225000 on"
+          runbook: docs/runbook.md#lockdsessionsnearlimit
+
       - alert: LockdConnectionsEvicted
         expr: increase(lockd_connections_evicted_total{job=~"lockd.*"}[5m]) > 0
         for: 10m
