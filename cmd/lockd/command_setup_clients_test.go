@@ -46,9 +46,17 @@ func serveFromSetup(t *testing.T) (directory, grpcPort, httpPort string) {
 	require.Zero(t, lockd(nil, "setup", "127.0.0.1", "--extra-hosts", "localhost", "--into", into).code)
 	prepare(t, "serve", "--config", filepath.Join(into, "member-1", setup.ConfigName), "--data", t.TempDir(),
 		"--peer-listen", free[0], "--listen", free[1], "--http-listen", free[2]).run()
+	bootstrap(t, into, "--endpoints", free[1])
 	_, grpcPort, _ = net.SplitHostPort(free[1])
 	_, httpPort, _ = net.SplitHostPort(free[2])
 	return into, grpcPort, httpPort
+}
+
+// bootstrap runs lockd init as the administrator of a directory from lockd setup.
+func bootstrap(t *testing.T, directory string, flags ...string) {
+	config := filepath.Join(directory, setup.Administrator, setup.ConfigName)
+	got := lockd(nil, append([]string{"init", "--config", config, "--timeout", deadline.String()}, flags...)...)
+	require.Zero(t, got.code, got.errors)
 }
 
 func TestClientsAcceptTheCertificatesOfSetup(t *testing.T) {

@@ -28,6 +28,7 @@ func TestOneVariableConnectsEveryClient(t *testing.T) {
 	succeed(t, "access add billing --into "+into)
 	succeed(t, "access add video --secret --into "+into)
 	prepare(t, "serve", "--config", filepath.Join(into, "member-1", setup.ConfigName), "--data", t.TempDir()).run()
+	bootstrap(t, into)
 	for team, identity := range map[string]string{"billing": "cert:billing", "video": "secret:video"} {
 		moved := filepath.Join(t.TempDir(), "with space")
 		require.NoError(t, os.Rename(filepath.Join(into, team), moved))

@@ -97,7 +97,7 @@ var (
 func startFromSetup(t *testing.T) cluster {
 	into, base := t.TempDir(), freeBasePort(t)
 	var c cluster
-	require.NoError(t, c.lockd("setup", "--await-init", "--into", into, "--base-port", strconv.Itoa(base), "127.0.0.1").Run())
+	require.NoError(t, c.lockd("setup", "--into", into, "--base-port", strconv.Itoa(base), "127.0.0.1").Run())
 	fixture.StartChild(t, c.lockd("serve", "--config", into+"/member-1/lockd.yaml", "--data", t.TempDir()), time.Hour)
 	c.admin = []string{
 		"LOCKD_CONFIG=" + into + "/admin/lockd.yaml",

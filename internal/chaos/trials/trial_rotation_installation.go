@@ -65,12 +65,13 @@ func (i *installation) start(ctx context.Context) (err error) {
 }
 
 // writeFiles runs `lockd setup`, and installs a copy of each directory that it writes. The addresses in those files are
-// placeholders: the members' flags override them with free ports on 127.0.0.1.
+// placeholders: the members' flags override them with free ports on 127.0.0.1. The members bootstrap without
+// `lockd init`, as in the other trials.
 func (i *installation) writeFiles(ctx context.Context) error {
 	if err := os.Mkdir(i.original(""), 0o700); err != nil {
 		return err
 	}
-	arguments := []string{"setup", "--into", ".", "--extra-hosts", "127.0.0.1"}
+	arguments := []string{"setup", "--await-init=false", "--into", ".", "--extra-hosts", "127.0.0.1"}
 	for _, n := range i.cluster.Nodes {
 		arguments = append(arguments, fmt.Sprint("127.0.1.", n.ID))
 	}

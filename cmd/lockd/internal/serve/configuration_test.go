@@ -83,8 +83,8 @@ func TestSetupConfiguresNamesAndAddressesInDirectoriesThatCanMove(t *testing.T) 
 	}
 }
 
-func TestSetupMakesMembersAwaitInitOnlyOnRequest(t *testing.T) {
-	for flag, awaits := range map[string]bool{"--await-init": true, "--await-init=false": false} {
+func TestSetupMakesMembersAwaitInitByDefault(t *testing.T) {
+	for flag, awaits := range map[string]bool{"--days=9": true, "--await-init": true, "--await-init=false": false} {
 		t.Chdir(t.TempDir())
 		got := execute("setup", "a", "b", "c", flag)
 		require.Equal(t, awaits, strings.Contains(got.out, "lockd init --config"), got)

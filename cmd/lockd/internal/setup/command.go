@@ -34,7 +34,7 @@ type clusterPlan struct {
 func NewCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use: "setup HOST...", Short: "Write the configuration and certificates of a new cluster", Args: syntax.TakesMany("HOST"),
-		Example: "lockd setup --await-init 10.0.0.1 10.0.0.2 10.0.0.3",
+		Example: "lockd setup 10.0.0.1 10.0.0.2 10.0.0.3",
 		Long: `Write the configuration and certificates of a new cluster, and print the commands that start it. Give the host name
 or IP address of each member, usually three or five.
 
@@ -46,7 +46,8 @@ do only what the members' access.yaml allows. The command contacts no machine, a
 	into := flags.String("into", ClusterName, "`directory` to write to")
 	base := flags.Uint16("base-port", DefaultBasePort, "gRPC `port` of each member; this port + 1 is for traffic between members, and this port + 2 for HTTP")
 	extra := syntax.AddAddressListFlag(flags, "extra-hosts", nil, "further `hosts` to name in every member's certificate, such as the host of a load balancer")
-	awaitInit := flags.Bool("await-init", false, "make members with empty data directories wait for lockd init; without this flag, members that have all lost their data bootstrap a new cluster, which grants held locks again; recommended")
+	awaitInit := flags.Bool("await-init", true, "make members with empty data directories wait for lockd init; with "+
+		"--await-init=false, members that have all lost their data start a new cluster, which grants held locks again")
 	command.RunE = func(command *cobra.Command, arguments []string) (err error) {
 		plan := clusterPlan{directory: *into, basePort: int(*base), lifetime: days.lifetime(), awaitInit: *awaitInit}
 		if plan.hosts, err = parseHosts(arguments); err != nil {

@@ -27,7 +27,8 @@ export class InstalledCluster {
     await cluster.#run("setup", `--base-port=${await freeBasePort()}`, ...ids.map((id) => `127.0.0.${id}`));
     const serve = (id) => cluster.#spawn("stderr", "serve", configOf(`member-${id}`), `--data=data-${id}`);
     cluster.members = ids.map(serve);
-    await cluster.#allLog(/"version":(\d+),"supported":\1/);
+    const upgraded = cluster.#allLog(/"version":(\d+),"supported":\1/);
+    await Promise.all([upgraded, cluster.#run("init", configOf("admin"), "--timeout=1m")]);
     return cluster;
   }
 
