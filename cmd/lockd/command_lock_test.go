@@ -162,15 +162,21 @@ func TestSignalsReachTheWholeGroup(t *testing.T) {
 	}
 }
 
-// leaveReader starts a script whose background processes can read the test's input from descriptor 3. It returns when
-// lockd has said what it waits for.
-func leaveReader(t *testing.T, script string, flags ...string) (p *child, input io.WriteCloser, notice string) {
+// startWithInput starts a script whose background processes can read the test's input from descriptor 3.
+func startWithInput(t *testing.T, script string, flags ...string) (*child, io.WriteCloser) {
 	t.Helper()
-	p = prepare(t, slices.Concat([]string{"lock", t.Name(), "--endpoints", strings.Join(sharedCluster(t), ",")}, flags,
+	p := prepare(t, slices.Concat([]string{"lock", t.Name(), "--endpoints", strings.Join(sharedCluster(t), ",")}, flags,
 		[]string{"--", "bash", "-c", "exec 3<&0; " + script})...)
 	input, err := p.command.StdinPipe()
 	require.NoError(t, err)
-	notice = p.runWithErrorsAsOutput().Line()
+	return p.runWithErrorsAsOutput(), input
+}
+
+// leaveReader is startWithInput, and returns when lockd has said what it waits for.
+func leaveReader(t *testing.T, script string, flags ...string) (p *child, input io.WriteCloser, notice string) {
+	t.Helper()
+	p, input = startWithInput(t, script, flags...)
+	notice = p.Line()
 	require.Contains(t, notice, "lockd: the command has exited; keeping the lock for up to 30s while waiting for ")
 	return p, input, notice
 }
@@ -180,7 +186,7 @@ func requireWriterFinishes(t *testing.T, script string, code int) (notice string
 	t.Helper()
 	p, input, notice := leaveReader(t, script)
 	require.Equal(t, exit.No, ask(t, "acquire", "-n", t.Name()).code)
-	p.Send(unix.SIGWINCH)
+	p.Send(unix.SIGUSR1) // it was meant for the command
 	require.NoError(t, input.Close())
 	require.Equal(t, outcome{code: code, out: "whole\n"}, p.wait())
 	return notice
@@ -203,24 +209,71 @@ func TestTheLockIsKeptWhileBackgroundProcessesFinish(t *testing.T) {
 	}
 }
 
-func TestASignalEndsTheWaitForBackgroundProcesses(t *testing.T) {
+// cleansUp is a job that reports each signal, and finishes when it gets a line from descriptor 3.
+const cleansUp = `sh -c 'for s in TERM INT HUP; do trap "echo $s" $s; done; echo ready
+	until read -r _ <&3; do :; done; echo clean'`
+
+// interruptJob sends a signal to a script that runs cleansUp. It returns when the job has got the signal with that
+// name, and the script has exited.
+func interruptJob(t *testing.T, script string, number syscall.Signal, name string) (p *child, input io.WriteCloser) {
+	t.Helper()
+	p, input = startWithInput(t, script)
+	require.Equal(t, "ready", p.Line())
+	p.Send(number)
+	require.Equal(t, name, p.Line())
+	require.Contains(t, p.Line(), "keeping the lock for up to 30s")
+	return p, input
+}
+
+// requireCleanupFinishes requires that cleansUp still has the lock, and gets no further signal.
+func requireCleanupFinishes(t *testing.T, p *child, input io.Writer, code int) {
+	t.Helper()
+	require.Equal(t, exit.No, ask(t, "acquire", "-n", t.Name()).code)
+	_, err := io.WriteString(input, "\n")
+	require.NoError(t, err)
+	require.Equal(t, outcome{code: code, out: "clean\n"}, p.wait())
+}
+
+func TestAJobGetsOneSignalAndFinishesItsCleanupUnderTheLock(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		script string
+		number syscall.Signal
+		gets   string
 		code   int
 	}{
-		"obeyed":  {"cat <&3 &", exit.System},
-		"ignored": {"trap '' TERM; cat <&3 &", exit.System},
-		"failed":  {"cat <&3 & exit 5", 5},
+		"pipeline": {cleansUp + " >&2 | cat", unix.SIGTERM, "TERM", exit.Signal + 15},
+		"trap":     {"trap 'exit 0' TERM; " + cleansUp + " & wait", unix.SIGTERM, "TERM", 0},
+		"hangup":   {cleansUp + " >&2 | cat", unix.SIGHUP, "HUP", exit.Signal + 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p, _, _ := leaveReader(t, c.script)
-			p.Send(unix.SIGTERM)
-			got := p.wait()
-			require.Equal(t, c.code, got.code)
-			require.Contains(t, got.out, "which were stopped before they had finished")
+			if c.number == unix.SIGHUP && underNohup {
+				t.Skip("SIGHUP is ignored here, as under nohup, and so by every shell")
+			}
+			p, input := interruptJob(t, c.script, c.number, c.gets)
+			requireCleanupFinishes(t, p, input, c.code)
 		})
+	}
+}
+
+func TestAFurtherSignalKillsWhatIsLeftBeforeTheLockIsGivenBack(t *testing.T) {
+	t.Parallel()
+	p, _ := interruptJob(t, "trap 'exit 0' TERM; "+cleansUp+" & wait", unix.SIGTERM, "TERM")
+	p.Send(unix.SIGTERM)
+	got := p.wait()
+	require.Equal(t, exit.System, got.code)
+	require.Regexp(t, "^lockd: .* which were stopped before they had finished: .*\n$", got.out)
+}
+
+func TestASignalDuringTheWaitCutsOffBackgroundProcesses(t *testing.T) {
+	t.Parallel()
+	for script, code := range map[string]int{"cat <&3 &": exit.System, "cat <&3 & exit 5": 5} {
+		p, _, _ := leaveReader(t, script)
+		p.Send(unix.SIGTERM)
+		got := p.wait()
+		require.Equal(t, code, got.code)
+		require.Contains(t, got.out, "which were stopped before they had finished")
 	}
 }
 
@@ -229,21 +282,6 @@ func TestALostLockEndsTheWaitForBackgroundProcesses(t *testing.T) {
 	p, _, _ := leaveReader(t, "trap '' TERM; cat <&3 &", "--ttl", abandonedTTL.String())
 	require.Zero(t, ask(t, "revoke", t.Name(), "--reason", "a test").code)
 	require.Equal(t, exit.Lost, p.wait().code)
-}
-
-func TestAfterASignalLeftoversAreEndedBeforeTheLockIsGivenBack(t *testing.T) {
-	t.Parallel()
-	script := fmt.Sprintf("trap 'exit 0' TERM; sh -c '%s' & wait", stubborn)
-	p := start(t, "lock", "leftover", "--", "sh", "-c", script)
-	left := p.number()
-	p.Send(unix.SIGTERM)
-	session, err := connect(t).NewSession(within(t), 10*time.Second)
-	require.NoError(t, err)
-	require.NoError(t, session.Mutex("leftover").Lock(within(t)))
-	require.True(t, dead(left))
-	got := p.wait()
-	require.Equal(t, exit.System, got.code)
-	require.NotContains(t, got.errors, "waiting")
 }
 
 func TestACommandThatCanNotRunIsFoundOutBeforeTheLockIsTaken(t *testing.T) {
