@@ -23,5 +23,5 @@ func TestTheStatusWarnsOfAFloorThatIsOverADayAhead(t *testing.T) {
 	follower := api.Inspected{Node: raft.Status{ID: 2}, FloorLead: 24 * time.Hour}
 	require.Empty(t, Statuses{leader, follower}.Warnings())
 	follower.FloorLead *= 3
-	require.Regexp(t, "3.0 days ahead of the clock of member 2,", Statuses{leader, follower}.Warnings())
+	require.Regexp(t, "3.0 days ahead of the clock of member 2", Statuses{leader, follower}.Warnings())
 }

@@ -46,8 +46,8 @@ do only what the members' access.yaml allows. The command contacts no machine, a
 	into := flags.String("into", ClusterName, "`directory` to write to")
 	base := flags.Uint16("base-port", DefaultBasePort, "gRPC `port` of each member; this port + 1 is for traffic between members, and this port + 2 for HTTP")
 	extra := syntax.AddAddressListFlag(flags, "extra-hosts", nil, "further `hosts` to name in every member's certificate, such as the host of a load balancer")
-	awaitInit := flags.Bool("await-init", true, "make members with empty data directories wait for lockd init; with "+
-		"--await-init=false, members that have all lost their data start a new cluster, which grants held locks again")
+	awaitInit := flags.Bool("await-init", true, "make members with empty data directories wait for lockd init; "+
+		"if false, members that have all lost their data start a new cluster, which grants held locks again")
 	command.RunE = func(command *cobra.Command, arguments []string) (err error) {
 		plan := clusterPlan{directory: *into, basePort: int(*base), lifetime: days.lifetime(), awaitInit: *awaitInit}
 		if plan.hosts, err = parseHosts(arguments); err != nil {
