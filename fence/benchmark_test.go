@@ -2,6 +2,7 @@ package fence
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -110,4 +111,33 @@ func BenchmarkCostOfHTTP(b *testing.B) {
 			return response.Body.Close()
 		}
 	})
+}
+
+// BenchmarkResponse downloads a guarded response over TLS on loopback.
+func BenchmarkResponse(b *testing.B) {
+	for _, http2 := range []bool{false, true} {
+		for _, c := range []struct{ writes, size int }{{1, 100}, {1, 16 << 10}, {1000, 50}, {1, 8 << 20}} {
+			b.Run(fmt.Sprintf("http2=%t/%dx%d", http2, c.writes, c.size), func(b *testing.B) {
+				piece := make([]byte, c.size)
+				write := func(w http.ResponseWriter, _ *http.Request) {
+					for range c.writes {
+						_, _ = w.Write(piece)
+					}
+				}
+				server := httptest.NewUnstartedServer(New().Handler(byPath, http.HandlerFunc(write)))
+				server.EnableHTTP2 = http2
+				server.StartTLS()
+				defer server.Close()
+				request, err := http.NewRequest(http.MethodGet, server.URL, nil)
+				require.NoError(b, err)
+				request.Header.Set(TokenHeader, "34")
+				for b.Loop() {
+					response, err := server.Client().Do(request)
+					require.NoError(b, err)
+					_, err = io.Copy(io.Discard, response.Body)
+					require.NoError(b, err)
+				}
+			})
+		}
+	}
 }

@@ -13,11 +13,12 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// responseGrace is how long a stale request may wait for its client to accept the response. Without it, a client that
-// is not paused would lose the response to a change that has taken effect.
+// responseGrace is how long a stale request may go on undisturbed. Without it, a client that is not paused would lose
+// the response to a change that has taken effect.
 const responseGrace = 2 * time.Second
 
 var (
@@ -28,27 +29,60 @@ var (
 
 // exchange is the input and output of an admitted request, which a higher token interrupts.
 type exchange struct {
-	w        http.ResponseWriter
-	ctx      context.Context
-	body     io.ReadCloser
-	upgrades bool // the handler may take over the connection, as for a WebSocket
+	w          http.ResponseWriter
+	ctx        context.Context
+	body       io.ReadCloser
+	upgrades   bool // the handler may take over the connection, as for a WebSocket
+	response   response
+	handlerCtx watchedContext
+	cancel     context.CancelCauseFunc
+	abandon    chan struct{} // closed when the exchange is aborted; nil over HTTP/1
 
-	mu           sync.Mutex
-	original     *http.Request
-	guarded      http.Request // the handler's copy
-	reading      bool         // the handler has not seen the end of the body, or had not when the request became stale
-	waiting      bool         // the handler is in Read or Close
-	unread       int64        // bytes of the body; negative if its length is unknown
-	stale        bool
-	aborted      bool
-	readDeadline bool // one has been set
+	mu         sync.Mutex
+	original   *http.Request
+	guarded    http.Request // the handler's copy
+	reading    bool         // the handler has not seen the end of the body, or had not when the request became stale
+	waiting    bool         // the handler is in Read or Close
+	writing    bool         // the handler is in a call that may wait for the client to accept output
+	unread     int64        // bytes of the body; negative if its length is unknown
+	stale      bool
+	timer      *time.Timer // calls expire; nil unless the request is stale and unfinished
+	expired    bool        // the grace is over
+	lateOutput int         // bytes written since then
+	lateLimit  time.Time   // when that output must be complete
+	aborted    bool
+}
+
+// watchedContext notes whether the handler could have noticed a cancellation.
+type watchedContext struct {
+	context.Context
+	watched atomic.Bool
+}
+
+func (c *watchedContext) Done() <-chan struct{} {
+	c.watched.Store(true)
+	return c.Context.Done()
+}
+
+func (c *watchedContext) Err() error {
+	err := c.Context.Err()
+	if err != nil {
+		c.watched.Store(true)
+	}
+	return err
 }
 
 func newExchange(w http.ResponseWriter, r *http.Request) *exchange {
-	return &exchange{
+	x := &exchange{
 		w: w, ctx: r.Context(), body: r.Body, upgrades: mayUpgrade(r), original: r,
 		reading: r.Body != nil && r.Body != http.NoBody, unread: cmp.Or(r.ContentLength, -1),
 	}
+	x.response.x = x
+	x.handlerCtx.Context, x.cancel = context.WithCancelCause(x.ctx)
+	if r.ProtoMajor > 1 {
+		x.abandon = make(chan struct{})
+	}
+	return x
 }
 
 // mayUpgrade ignores the upgrades that Java's clients and curl offer with ordinary requests, and that Go never accepts.
@@ -60,12 +94,10 @@ func mayUpgrade(r *http.Request) bool {
 // serve passes a copy of the request. If the server found another body in the original, it would wait for an upload
 // that the handler has refused. The original gets the handler's changes, such as a form whose files must be removed.
 func (x *exchange) serve(next http.Handler, r *http.Request) {
-	if x.body == nil || x.body == http.NoBody {
-		next.ServeHTTP(x.w, r)
-		return
+	x.guarded = *r.WithContext(&x.handlerCtx)
+	if x.body != nil && x.body != http.NoBody {
+		x.guarded.Body = requestBody{x}
 	}
-	x.guarded = *r
-	x.guarded.Body = requestBody{x}
 	if reflect.TypeOf(x.body) == limitedBody { // ParseForm reads more than 10 MB only from this type
 		x.guarded.Body = http.MaxBytesReader(x.w, x.guarded.Body, math.MaxInt64)
 	}
@@ -73,49 +105,69 @@ func (x *exchange) serve(next http.Handler, r *http.Request) {
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		x.guarded.Body = x.body
-		*r = x.guarded
+		*r = *x.guarded.WithContext(x.ctx)
 	}()
-	next.ServeHTTP(x.w, &x.guarded)
+	next.ServeHTTP(&x.response, &x.guarded)
 }
 
 func (x *exchange) interrupt() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.aborted = x.upgrades || x.reading && x.waiting
-	// If middleware has returned before the handler, a deadline would hit a later request on the connection. An expired
-	// context does not prove that, and its handler may still be writing to a paused client.
-	if !x.aborted && errors.Is(x.ctx.Err(), context.Canceled) {
+	// Without a deadline the reads must go on, or a handler that gives up would answer 200.
+	if _, can := unwrap(x.w).(interface{ SetWriteDeadline(time.Time) error }); !can {
+		slog.Warn("a stale request can't be ended", "writer", fmt.Sprintf("%T", x.w))
 		return
 	}
-	if err := x.limitWrites(); err != nil { // the reads must go on then, or a handler that gives up would answer 200
-		slog.Warn("a stale request can't be ended", "writer", fmt.Sprintf("%T", x.w), "error", err)
-		return
+	x.timer = time.AfterFunc(responseGrace, x.expire)
+	if x.upgrades || x.reading && x.waiting {
+		x.abort()
 	}
-	x.stale = true
-	// Before an HTTP/1 server sends the handler's output, it reads the rest of the body, and may block there.
-	if x.aborted || x.reading && x.ctx.Err() == nil {
-		x.readDeadline = x.setDeadline((*http.ResponseController).SetReadDeadline, x.deadline()) == nil
-	}
+	// If middleware has returned before the handler, the deadline of a failed read would hit a later request.
+	x.stale = x.aborted || !errors.Is(x.ctx.Err(), context.Canceled)
 }
 
-// finish runs when the resource is free again. Over HTTP/1, a stale handler that was only slow still gets its response
-// sent. HTTP/2 has reset its stream when the grace ended.
-func (x *exchange) finish() {
+// expire ends the waits of a stale handler. One that is only slow keeps its connection, and can still respond.
+func (x *exchange) expire() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	// The body may have ended unnoticed, as when middleware has parsed a form. An HTTP/1 server then watches the
-	// connection with a read of its own. If that times out, it cancels the contexts of this and all later requests.
-	if x.readDeadline {
+	if x.timer == nil {
+		return
+	}
+	x.expired = true
+	if x.writing {
+		x.abort()
+	}
+	x.cancel(errInterrupted)
+}
+
+// abort makes all input and output fail, so that the client gets no complete response. Writes need the read deadline
+// too: before an HTTP/1 server sends the handler's output, it reads the rest of the body.
+func (x *exchange) abort() {
+	if x.abandon != nil && !x.aborted {
+		close(x.abandon)
+	}
+	x.aborted = true
+	x.expireDeadline((*http.ResponseController).SetWriteDeadline)
+	x.expireDeadline((*http.ResponseController).SetReadDeadline)
+}
+
+// finish runs when the resource is free again.
+func (x *exchange) finish() {
+	x.mu.Lock()
+	// A handler that has given up because of its context would answer 200, or its partial response would look complete.
+	// If the outer context has ended as well, the connection may have gone on to later requests.
+	if x.expired && x.handlerCtx.watched.Load() && !x.response.decided && x.ctx.Err() == nil {
+		x.abort()
+	}
+	// An HTTP/1 server watches the connection with a read of its own. If that has timed out, it has cancelled the
+	// contexts of all later requests.
+	if x.aborted {
 		closeAfterResponse(x.w)
 	}
-	switch err := x.ctx.Err(); {
-	case !x.stale || x.aborted:
-	case err == nil:
-		_ = x.limitWrites()
-	case errors.Is(err, context.DeadlineExceeded): // the connection may have gone on to later requests
-		_ = x.setDeadline((*http.ResponseController).SetWriteDeadline, time.Time{})
-	}
-	x.stale = false // a read that the handler has left behind must not touch the ResponseWriter any more
+	x.stale, x.timer = false, nil // a read that the handler has left behind must not touch the ResponseWriter any more
+	x.mu.Unlock()
+	x.cancel(nil)
+	x.response.finish()
 }
 
 // closeAfterResponse keeps an HTTP/1 server from reusing the connection. The header "Connection: close" would have no
@@ -124,26 +176,38 @@ func closeAfterResponse(w http.ResponseWriter) {
 	_, _ = http.MaxBytesReader(unwrap(w), io.NopCloser(strings.NewReader("x")), 0).Read(make([]byte, 1))
 }
 
-func (x *exchange) deadline() time.Time {
-	if x.aborted {
-		return longAgo
-	}
-	return time.Now().Add(responseGrace)
-}
-
-func (x *exchange) limitWrites() error {
-	return x.setDeadline((*http.ResponseController).SetWriteDeadline, x.deadline())
-}
-
-// setDeadline survives middleware that has timed out and returned before the handler. The writer of HTTP/2 panics
+// expireDeadline survives middleware that has timed out and returned before the handler. The writer of HTTP/2 panics
 // then, which in the goroutine of an interruption would stop the whole server.
-func (x *exchange) setDeadline(set func(*http.ResponseController, time.Time) error, deadline time.Time) (err error) {
-	defer func() {
-		if recover() != nil {
-			err = http.ErrHandlerTimeout
+func (x *exchange) expireDeadline(set func(*http.ResponseController, time.Time) error) {
+	defer func() { _ = recover() }()
+	_ = set(http.NewResponseController(unwrap(x.w)), longAgo)
+}
+
+// beginWrite returns errInterrupted unless the handler may write n bytes. A slow handler gets another grace for its
+// response. That runs out only once the output is no longer small, or an endless stream would block the successor.
+func (x *exchange) beginWrite(n int) error {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.expired && x.timer != nil {
+		if x.lateOutput < smallOutput {
+			x.lateLimit = time.Now().Add(responseGrace)
+			x.timer.Reset(responseGrace)
+			x.lateOutput += n
+		} else if !time.Now().Before(x.lateLimit) {
+			x.abort()
 		}
-	}()
-	return set(http.NewResponseController(unwrap(x.w)), deadline)
+	}
+	if x.aborted {
+		return errInterrupted
+	}
+	x.writing = true
+	return nil
+}
+
+func (x *exchange) endWrite() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.writing = false
 }
 
 // beginRead reports whether the handler may wait for the body.
@@ -161,8 +225,7 @@ func (x *exchange) endRead(n int, ended bool) error {
 	defer x.mu.Unlock()
 	x.waiting = false
 	if x.stale && x.reading {
-		x.aborted = true
-		_ = x.limitWrites()
+		x.abort()
 		return errInterrupted
 	}
 	if ended && x.original.Trailer != nil && x.guarded.Trailer == nil { // undeclared trailers arrive in a new map

@@ -1,0 +1,179 @@
+package fence
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// download starts a request with the token 34. The function that it returns reads the whole response.
+func (s *site) download(path string) func() (string, error) {
+	request, err := http.NewRequestWithContext(s.t.Context(), "GET", "http://127.0.0.1"+path, nil)
+	require.NoError(s.t, err)
+	request.Header.Set(TokenHeader, "34")
+	var response *http.Response
+	responded := make(chan error, 1)
+	go func() { response, err = s.client.Do(request); responded <- err }()
+	synctest.Wait()
+	return func() (string, error) {
+		if err := <-responded; err != nil {
+			return "", err
+		}
+		body, err := io.ReadAll(response.Body)
+		return string(body), err
+	}
+}
+
+func TestAHigherTokenEndsARequestWhoseConnectionAcceptsNothing(t *testing.T) {
+	for name, output := range map[string]func(w http.ResponseWriter, data []byte){
+		"Write": func(w http.ResponseWriter, data []byte) { _, _ = w.Write(data) },
+		"ReadFrom": func(w http.ResponseWriter, data []byte) {
+			_, _ = w.(io.ReaderFrom).ReadFrom(bytes.NewReader(data))
+		},
+		"small writes": func(w http.ResponseWriter, data []byte) {
+			for part := range slices.Chunk(data[:1<<16], 100) {
+				_, _ = w.Write(part)
+				_ = http.NewResponseController(w).Flush()
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			overEachProtocol(t, func(t *testing.T, start func(http.Handler) *site) {
+				guard, data, returned := New(), make([]byte, 1<<20), false
+				s := start(guard.Handler(byPath, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					<-time.After(time.Second)
+					output(w, data)
+					if r.URL.Path == "/a" {
+						<-time.After(time.Minute)
+						returned = true
+					}
+				})))
+				stale, other := s.download("/a"), s.download("/b")
+				resume := s.pause()
+				succeed(t, guard, responseGrace+time.Minute)
+				require.True(t, returned, "the handler overlaps with its successor")
+				resume()
+				_, err := other()
+				require.NoError(t, err)
+				_, err = stale()
+				require.Error(t, err)
+			})
+		})
+	}
+}
+
+// stalled is a writer whose large writes begin only when it is resumed.
+type stalled struct {
+	*httptest.ResponseRecorder
+	resume chan struct{}
+}
+
+func (stalled) SetWriteDeadline(time.Time) error { return nil }
+
+func (s stalled) Write(p []byte) (int, error) {
+	if len(p) > smallOutput {
+		<-s.resume
+	}
+	return s.ResponseRecorder.Write(p)
+}
+
+func requestOverHTTP2() *http.Request {
+	r := httptest.NewRequest("GET", "/a", nil)
+	r.ProtoMajor = 2
+	r.Header.Set(TokenHeader, "34")
+	return r
+}
+
+func TestAnAbandonedWriteUsesACopyAndEndsBeforeTheRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		guard, w, served := New(), stalled{httptest.NewRecorder(), make(chan struct{})}, make(chan string, 1)
+		guarded := guard.Handler(byPath, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			data := bytes.Repeat([]byte("a"), 1<<16)
+			_, _ = w.Write(data)
+			clear(data)
+			http.Error(w, "too late", http.StatusInternalServerError)
+		}))
+		go func() { guarded.ServeHTTP(w, requestOverHTTP2()); served <- w.Body.String() }()
+		synctest.Wait()
+		succeed(t, guard, responseGrace)
+		synctest.Wait()
+		close(w.resume)
+		require.Equal(t, strings.Repeat("a", 1<<16), <-served)
+	})
+}
+
+func TestAPanicOfTheWriterReachesTheHandler(t *testing.T) {
+	guarded := New().Handler(byPath, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.(http.Flusher).Flush()
+	}))
+	w := panicking{httptest.NewRecorder()}
+	require.PanicsWithValue(t, "flush", func() { guarded.ServeHTTP(w, requestOverHTTP2()) })
+}
+
+type panicking struct{ http.ResponseWriter }
+
+func (panicking) Flush() { panic("flush") }
+
+func TestAStaleHandlersContextIsCancelledAfterTheGrace(t *testing.T) {
+	for name, c := range map[string]struct{ before, after string }{
+		"gives up silently":      {},
+		"gives up in the middle": {before: "the first half"},
+		"answers":                {after: "cancelled"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			overEachProtocol(t, func(t *testing.T, start func(http.Handler) *site) {
+				guard, began := New(), time.Now()
+				stale := start(guard.Handler(byPath, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					_, _ = io.Copy(w, strings.NewReader(c.before))
+					ctx, cancel := context.WithTimeout(r.Context(), time.Hour)
+					defer cancel()
+					<-ctx.Done()
+					_, _ = io.Copy(w, strings.NewReader(c.after))
+				}))).download("/a")
+				succeed(t, guard, responseGrace)
+				require.Equal(t, responseGrace, time.Since(began))
+				body, err := stale()
+				require.Equal(t, c.after, body)
+				require.Equal(t, c.after == "", err != nil, "only an answer may look complete")
+			})
+		})
+	}
+}
+
+func TestASlowStaleHandlersLargeResponseArrives(t *testing.T) {
+	overEachProtocol(t, func(t *testing.T, start func(http.Handler) *site) {
+		guard, document := New(), strings.Repeat("0123456789", 100_000)
+		stale := start(guard.Handler(byPath, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			for _, part := range []string{document[:10], document[10:20], document[20 : len(document)-10]} {
+				<-time.After(time.Minute)
+				_, _ = io.WriteString(w, part)
+			}
+			_, _ = io.WriteString(w, document[len(document)-10:])
+		}))).download("/a")
+		go guard.Do(t.Context(), "/a", 35, nothing)
+		body, err := stale()
+		require.NoError(t, err)
+		require.Equal(t, document, body)
+	})
+}
+
+func TestAHigherTokenEndsAnEndlessResponse(t *testing.T) {
+	overEachProtocol(t, func(t *testing.T, start func(http.Handler) *site) {
+		guard := New()
+		go start(guard.Handler(byPath, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			for err := error(nil); err == nil; _, err = w.Write(make([]byte, smallOutput)) {
+				<-time.After(300 * time.Millisecond)
+			}
+		}))).download("/a")()
+		succeed(t, guard, 2*responseGrace+time.Second)
+	})
+}
