@@ -90,6 +90,39 @@ func TestHandover(t *testing.T) {
 	}
 }
 
+// redeliveryFrame runs a job. In the middle of its work, the first run loses its lock, as in a long pause, and the job
+// is delivered again.
+const redeliveryFrame = `import json, sqlite3, subprocess, sys, lockd, lockd.fence
+first = len(sys.argv) == 1
+job = {"lock": "app/report/7", "token": lockd.grab("app/report/7", 3600)} if first else json.loads(sys.argv[1])
+db = sqlite3.connect("db", isolation_level=None)
+db.execute("CREATE TABLE IF NOT EXISTS fence (name VARCHAR(255) PRIMARY KEY, token BIGINT NOT NULL)")
+db.execute("CREATE TABLE IF NOT EXISTS result (run TEXT)")
+guard = lockd.fence.SQLGuard(db)
+has_result = lambda cursor: cursor.execute("SELECT * FROM result").fetchall()
+store = lambda cursor, result: cursor.execute("INSERT INTO result VALUES (?)", [result])
+def work():
+    if first:
+        lockd.release(lock.name, lock.token)
+        subprocess.run([sys.executable, "-B", "main.py", json.dumps(job)], check=True)
+    return "first" if first else "second"
+try:
+    exec('''%s''')
+except lockd.fence.Stale:
+    print("refused, and stored", has_result(db))`
+
+func TestAGrabbedJobThatIsDeliveredTwiceStoresOneResult(t *testing.T) {
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("SKIPPED:", err)
+	}
+	_, section, _ := strings.Cut(readPage(t, "docs/use/handover.md"), "\n## Give each run a lock of its own\n")
+	p := &program{directory: t.TempDir(), last: "timeout 60 python3 -B main.py"}
+	p.environment = append(startDev(t).environment, "PYTHONPATH="+tree+"/clients/python")
+	source := fmt.Sprintf(redeliveryFrame, firstBlock(t, section, "python"))
+	require.NoError(t, os.WriteFile(filepath.Join(p.directory, "main.py"), []byte(source), 0o644))
+	require.Equal(t, "refused, and stored [('second',)]\n", p.output(t))
+}
+
 func buildHandoverPrograms(t *testing.T) map[string]*program {
 	grabbing, releasing, _ := strings.Cut(readPage(t, "docs/use/handover.md"), "\n## Release the lock in the worker\n")
 	programs := map[string]*program{}
