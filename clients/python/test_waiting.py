@@ -245,7 +245,7 @@ def test_a_lasting_denial_is_reported_within_two_seconds(bench, wait, seconds):
 
 
 def test_the_service_of_the_readme_serves_more_requests_than_its_pool_has_threads(client):
-    pytest.importorskip("fastapi")
+    pytest.importorskip("fastapi", "0.121")
     httpx, service = pytest.importorskip("httpx"), {}
     readme = pathlib.Path(__file__).with_name("README.md").read_text()
     exec(re.search(r"```py\n(.*?)```", readme, re.DOTALL)[1], service)  # noqa: S102 - the project's own example
