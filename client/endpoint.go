@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -8,12 +9,21 @@ import (
 	"strings"
 
 	"lockd/internal/sys/addresslist"
+	"lockd/internal/sys/secret"
 )
 
 // parseEndpoints returns the endpoints as they are dialled, without the blanks and empty items that lists from
 // templates and variables may contain. With a dialer of the caller, hosts and ports may have any names.
 func parseEndpoints(given []string, ownDialer bool) ([]string, error) {
-	given = splitEndpoints(given, ownDialer)
+	addresses, err := checkEndpoints(splitEndpoints(given, ownDialer), ownDialer)
+	if err != nil || !ownDialer { // the items are joined, because a comma in a password splits it
+		err = cmp.Or(secret.Check("client: endpoints", strings.Join(given, ",")), err)
+	}
+	return addresses, err
+}
+
+// checkEndpoints returns each address once, or an error that quotes the first invalid one.
+func checkEndpoints(given []string, ownDialer bool) ([]string, error) {
 	if len(given) == 0 {
 		return nil, errors.New("client: no endpoint is given")
 	}

@@ -12,6 +12,7 @@ import (
 
 	"lockd/internal/companion"
 	"lockd/internal/sys/addresslist"
+	"lockd/internal/sys/secret"
 )
 
 // FromEnvironment is like New, but finds the cluster in the same way as the lockd command. The variable LOCKD_CONFIG is
@@ -35,6 +36,9 @@ func FromEnvironment(options ...Option) (*Client, error) {
 
 func readEnvironment() (found companion.Settings, err error) {
 	config := os.Getenv("LOCKD_CONFIG")
+	if err := secret.Check("LOCKD_CONFIG", config); err != nil {
+		return found, err
+	}
 	if config != "" {
 		if found, err = readCompanion(config); err != nil {
 			return found, fmt.Errorf("LOCKD_CONFIG: %w", err)
@@ -98,7 +102,7 @@ func applyVariables(found *companion.Settings) error {
 	case "false", "no", "off", "f", "0":
 		found.TLS = false
 	default:
-		return fmt.Errorf("LOCKD_TLS: %q is neither true nor false", text)
+		return cmp.Or(secret.Check("LOCKD_TLS", text), fmt.Errorf("LOCKD_TLS: %q is neither true nor false", text))
 	}
 	return nil
 }

@@ -105,3 +105,21 @@ func TestTheFilesThatOtherClientsRefuseAreRefused(t *testing.T) {
 		})
 	}
 }
+
+func TestAnErrorShowsAMistypedPathButNoSecret(t *testing.T) {
+	text, err := os.ReadFile("../clients/vectors-config.json")
+	require.NoError(t, err)
+	var vectors struct{ Secrets, Paths []string }
+	require.NoError(t, json.Unmarshal(text, &vectors))
+	for _, value := range vectors.Secrets {
+		for _, name := range []string{"CONFIG", "ENDPOINTS", "TLS", "TLS_CA", "TLS_CERT", "TLS_KEY", "CREDENTIAL_FILE"} {
+			useEnvironment(t, "LOCKD_TLS_CERT=cert", "LOCKD_TLS_KEY=key", "LOCKD_"+name+"="+value)
+			_, err := FromEnvironment()
+			require.NotContains(t, strings.ToLower(err.Error()), "hush", name)
+		}
+	}
+	for _, path := range vectors.Paths {
+		_, err := New([]string{"a:1"}, WithTLSFiles(TLSFiles{Authorities: path}))
+		require.ErrorContains(t, err, path)
+	}
+}

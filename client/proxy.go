@@ -8,11 +8,13 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+
+	"lockd/internal/sys/secret"
 )
 
 // proxyFor returns the proxy that HTTPS_PROXY and NO_PROXY name for an address, or nil.
 func proxyFor(address string) (*url.URL, error) {
-	return http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: address}})
+	return secret.ProxyFor(&http.Request{URL: &url.URL{Scheme: "https", Host: address}})
 }
 
 // tunnel is a connection through a proxy.

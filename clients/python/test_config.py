@@ -4,13 +4,14 @@ import json
 import os
 import pathlib
 import ssl
+import traceback
 
 import pytest
 
 import lockd
 from lockd._settings import read_settings
 
-REFUSED = json.loads((pathlib.Path(__file__).parents[1] / "vectors-config.json").read_text())["refused"]
+VECTORS = json.loads((pathlib.Path(__file__).parents[1] / "vectors-config.json").read_text())
 MINIMAL = {"version": 1, "urls": ["127.0.0.1:1"]}
 
 
@@ -77,12 +78,26 @@ def test_with_addresses_the_file_is_not_read(file, monkeypatch):
     lockd.Client()
 
 
-@pytest.mark.parametrize(("content", "word"), REFUSED)
+@pytest.mark.parametrize(("content", "word"), VECTORS["refused"])
 def test_a_wrong_file_is_named_with_its_key(file, content, word):
     file.write_text(content if isinstance(content, str) else json.dumps(content))
     with pytest.raises(ValueError, match=word) as caught:
         lockd.lock("a")
     assert str(file) in str(caught.value)
+
+
+@pytest.mark.parametrize("variable", ["LOCKD_CONFIG", "LOCKD_URLS", "LOCKD_TLS", "LOCKD_TLS_CA", "LOCKD_TLS_KEY"])
+def test_a_traceback_shows_a_mistyped_path_but_no_secret(variable, monkeypatch):
+    monkeypatch.delenv("LOCKD_URLS", raising=False)
+    monkeypatch.setenv("LOCKD_TLS_CERT", "client.pem")
+    monkeypatch.setenv("LOCKD_TLS_KEY", "client.key")
+    paths = VECTORS["paths"] if variable == "LOCKD_TLS_KEY" else []
+    for value in VECTORS["secrets"] + paths:
+        monkeypatch.setenv(variable, value)
+        with pytest.raises(ValueError, match=r"LOCKD_|urls") as caught:
+            lockd.Client()
+        text = "".join(traceback.format_exception(caught.type, caught.value, caught.tb))
+        assert value in text if value in paths else "hush" not in text.lower()
 
 
 def test_a_large_file_a_pipe_and_a_directory_are_refused(file, monkeypatch):

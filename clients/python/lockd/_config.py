@@ -12,6 +12,17 @@ from ._system import decode_text
 
 MAX_SIZE = 1024 * 1024
 
+_SECRET = re.compile(
+    r"""-----BEGIN | PRIVATE[ ]KEY                  # PEM
+    | \b(M[A-I]|LS0t)[A-Za-z0-9+/]{60}              # DER or PEM in base64
+    | \beyJ[\w-]{8,}\.                              # a JWT
+    | ^[\w+=-]*[A-Z0-9][A-Za-z0-9]{23}[\w+=-]*\s*$  # a random word
+    | ^[A-Za-z0-9+/]{42,}=+\s*$                     # random bytes in base64
+    | ^[^/\\]*(:([^\\][\s\S]*)?@|@.*:\d) | \?       # a user, a password or a query
+    """,
+    re.VERBOSE | re.ASCII,
+)
+
 
 class Config(NamedTuple):
     """Paths are absolute, or empty."""
@@ -25,7 +36,18 @@ class Config(NamedTuple):
     credential_file: str = ""
 
 
+def refuse_secret(setting: str, value: str) -> str:
+    """Returns a path or a list of addresses, unless it seems to contain a secret, which later errors would quote."""
+    if _SECRET.search(value) and not os.path.lexists(value):
+        raise ValueError(
+            f"{setting}: the value is not shown, because it seems to be a secret; give a key or a token as the path of "
+            "its file, and an address without a user, a password or a query"
+        )
+    return value
+
+
 def read_config(yaml_path: str) -> Config:
+    refuse_secret("LOCKD_CONFIG", yaml_path)
     if os.path.isdir(yaml_path):
         raise ValueError(f"LOCKD_CONFIG names a directory: set it to {os.path.join(yaml_path, 'lockd.yaml')}")
     path = absolute(re.sub(r"\.ya?ml\Z", "", yaml_path) + ".json")

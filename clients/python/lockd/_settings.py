@@ -10,7 +10,7 @@ import urllib.parse
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
-from ._config import Config, absolute, read_config
+from ._config import Config, absolute, read_config, refuse_secret
 from ._log import logger
 
 DEV_URLS = "127.0.0.1:7402,127.0.0.1:7412,127.0.0.1:7422"
@@ -74,7 +74,7 @@ def read_settings(
 
 
 def parse_addresses(settings: Settings) -> list[Address]:
-    urls = settings.urls.replace(",", " ").split()
+    urls = refuse_secret("urls", settings.urls).replace(",", " ").split()
     if not urls:
         raise ValueError(f"there is no address in {settings.urls!r}")
     scheme = "https://" if settings.tls else "http://"
@@ -102,7 +102,7 @@ def join_urls(urls: Iterable[str] | None) -> str:
     try:
         return ",".join(urls)
     except TypeError:
-        raise TypeError(f"urls must be a str or a list of str, not {urls!r}") from None
+        raise TypeError("urls must be a str or a list of str") from None
 
 
 @functools.cache  # once in a process
@@ -130,18 +130,20 @@ def _find_tls(config: Config) -> TLSFiles | None:
         os.environ.get("LOCKD_TLS_CERT") or config.cert,
         os.environ.get("LOCKD_TLS_KEY") or config.key,
     )
+    for field, path in files._asdict().items():
+        refuse_secret(_name_tls_file(field, path), path)
     if bool(files.cert) != bool(files.key):
         keys = f", or tls-cert and tls-key in {config.path}," if config.path else ""
         raise ValueError(f"LOCKD_TLS_CERT and LOCKD_TLS_KEY{keys} must be set together")
-    switch = os.getenv("LOCKD_TLS", "").lower()
+    switch = refuse_secret("LOCKD_TLS", os.getenv("LOCKD_TLS", "")).lower()
     if switch not in ("", "0", "f", "false", "1", "t", "true"):
         raise ValueError(f"LOCKD_TLS must be true or false, not {switch!r}")
     return files if any(files) or switch in ("1", "t", "true") or (config.tls and not switch) else None
 
 
-def _describe_tls_file(field: str, path: str) -> str:
+def _name_tls_file(field: str, path: str) -> str:
     variable = f"LOCKD_TLS_{field.upper()}"
-    return f"{variable}={path}" if os.getenv(variable) == path else f"tls-{field} {path}"
+    return variable if os.getenv(variable) == path else f"tls-{field}"
 
 
 class TLS:
@@ -153,7 +155,8 @@ class TLS:
             self._versions = self._read_versions()
             self.context = self._load() if isinstance(source, TLSFiles) else source
         except OSError as error:
-            names = ", ".join(_describe_tls_file(key, path) for key, path in self._files._asdict().items() if path)
+            files = self._files._asdict()
+            names = ", ".join(f"{_name_tls_file(key, path)}={path}" for key, path in files.items() if path)
             raise ValueError(f"can't load {names}: {error}") from error
 
     def reload(self) -> None:

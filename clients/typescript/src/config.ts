@@ -7,6 +7,24 @@ import { readText } from "./text.js";
 
 const MAX_BYTES = 1024 * 1024;
 
+const SECRET_FORMS = [
+  /-----BEGIN|PRIVATE KEY/, // PEM
+  /\b(M[A-I]|LS0t)[A-Za-z0-9+/]{60}/, // DER or PEM in base64
+  /\beyJ[\w-]{8,}\./, // a JWT
+  /^[\w+=-]*[A-Z0-9][A-Za-z0-9]{23}[\w+=-]*\s*$/, // a random word
+  /^[A-Za-z0-9+/]{42,}=+\s*$/, // random bytes in base64
+  /^[^/\\]*(:([^\\][\s\S]*)?@|@.*:\d)|\?/, // a user, a password or a query
+];
+
+/** Returns a path or a list of addresses, unless it seems to contain a secret, which later errors would quote. */
+export function refuseSecret(setting: string, value: string): string {
+  if (!SECRET_FORMS.some((form) => form.test(value)) || existsSync(value)) return value;
+  throw new TypeError(
+    `lockd: ${setting}: the value is not shown, because it seems to be a secret; ` +
+      "give a key or a token as the path of its file, and an address without a user, a password or a query",
+  );
+}
+
 /** Paths are absolute. */
 export interface Config {
   path: string;
@@ -19,6 +37,7 @@ export interface Config {
 }
 
 export function readConfig(yamlPath: string): Config {
+  refuseSecret("LOCKD_CONFIG", yamlPath);
   if (existsSync(yamlPath) && statSync(yamlPath).isDirectory()) {
     throw new Error(`lockd: LOCKD_CONFIG names a directory: set it to ${join(yamlPath, "lockd.yaml")}`);
   }
@@ -43,9 +62,18 @@ function load(path: string): Record<string, unknown> {
   const info = statSync(path);
   if (!info.isFile()) throw new Error("it is not a regular file"); // opening a pipe would block
   if (info.size > MAX_BYTES) throw new Error("it is larger than 1 MiB");
-  const fields = JSON.parse(readText(path));
+  const fields = parseJson(readText(path));
   if (fields !== Object(fields) || Array.isArray(fields)) throw new Error("it is not a JSON object");
   return fields;
+}
+
+/** The parser's own error is dropped, because it quotes the text, which may have a password. */
+function parseJson(text: string): Record<string, unknown> {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new Error("it is not JSON");
+  }
 }
 
 function parse(path: string, fields: Record<string, unknown>): Config {

@@ -2,7 +2,7 @@
 
 import { createSecureContext } from "node:tls";
 import { checkObject, wrongType } from "./arguments.js";
-import { absolute, type Config, readConfig } from "./config.js";
+import { absolute, type Config, readConfig, refuseSecret } from "./config.js";
 import { Credential, isLoopback } from "./credential.js";
 import { messageOf } from "./errors.js";
 import type { Pem, Settings } from "./messages.js";
@@ -56,6 +56,7 @@ export function findSettings(
   const switchedOn = environment.tls ? isSwitchedOn(environment.tls) : config?.tls;
   const secure = Boolean(switchedOn || options.tls || tls.ca || tls.cert || tls.key);
   const addresses = givenAddresses(options.urls, environment.urls) ?? defaultAddresses(config, warn);
+  refuseSecret("urls", addresses.join()); // joined, because a comma in a password splits it
   const urls = [...new Set(addresses.map((address) => toUrl(address, secure ? "https" : "http")))];
 
   const plain = urls.find((url) => url.startsWith("http:"));
@@ -122,14 +123,14 @@ function toUrl(address: string, defaultScheme: string): string {
 function isSwitchedOn(variable: string): boolean {
   if (/^(1|t|true)$/i.test(variable)) return true;
   if (/^(0|f|false)$/i.test(variable)) return false;
-  throw new TypeError(`lockd: LOCKD_TLS is ${JSON.stringify(variable)}, not true or false`);
+  throw new TypeError(`lockd: LOCKD_TLS is ${JSON.stringify(refuseSecret("LOCKD_TLS", variable))}, not true or false`);
 }
 
 function toPem(what: string, given: unknown): Pem | undefined {
   if (given === undefined) return undefined;
   if (ArrayBuffer.isView(given)) return { text: new TextDecoder().decode(given as Uint8Array) };
   if (typeof given !== "string") throw wrongType(what, "a path or PEM data", given);
-  return given.includes(PEM_HEADER) ? { text: given } : { path: absolute(given) };
+  return given.includes(PEM_HEADER) ? { text: given } : { path: absolute(refuseSecret(what, given)) };
 }
 
 function checkTls(tls: Settings["tls"]): void {

@@ -129,10 +129,10 @@ test("a wrong argument fails its own call, before anything is sent", async (t) =
 });
 
 test("wrong settings are refused at once", () => {
-  for (const urls of [7, [], "", "a:port", "a:0", "::1:7402", "ftp://a", "a?b", "a#b", "me:secret@a"]) {
+  for (const urls of [7, [], "", "a:port", "a:0", "::1:7402", "ftp://a", "a?b", "a#b", "me:hush@a"]) {
     assert.throws(
       () => new Client({ urls }),
-      (error) => error instanceof TypeError && !/secret/.test(error.message),
+      (error) => error instanceof TypeError && !/hush/.test(error.message),
     );
   }
   assert.throws(() => new Client({ logger: console.warn }), /logger.warn/);

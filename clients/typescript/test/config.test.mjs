@@ -4,10 +4,11 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { inspect } from "node:util";
 import { Client, using } from "lockd";
 import { connect, mockMember } from "./support.mjs";
 
-const { refused } = JSON.parse(readFileSync(new URL("../../vectors-config.json", import.meta.url)));
+const { refused, secrets, paths } = JSON.parse(readFileSync(new URL("../../vectors-config.json", import.meta.url)));
 const nothing = () => {};
 
 /** Points the variable at a new directory, and returns a function that makes paths in it. */
@@ -82,6 +83,20 @@ test("a wrong file is named with its key", (t) => {
     writeFileSync(file, typeof content === "string" ? content : JSON.stringify(content));
     const namesBoth = ({ message }) => message.includes(file) && message.includes(word);
     assert.throws(() => new Client(), namesBoth);
+  }
+});
+
+test("an error shows a mistyped path, but no secret", (t) => {
+  configure(t);
+  const isSilent = (error) => !/hush/i.test(inspect(error));
+  for (const value of secrets) {
+    process.env.LOCKD_CONFIG = value;
+    const withKey = { urls: "127.0.0.1:1", tls: { cert: value, key: value } };
+    for (const options of [{}, { urls: value }, withKey]) assert.throws(() => new Client(options), isSilent, value);
+  }
+  for (const ca of paths) {
+    const namesIt = ({ message }) => message.includes(ca);
+    assert.throws(() => new Client({ urls: "127.0.0.1:1", tls: { ca } }), namesIt);
   }
 });
 

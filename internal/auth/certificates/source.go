@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"lockd/internal/sys/secret"
 	"lockd/internal/sys/utf8text"
 )
 
@@ -48,6 +49,11 @@ type source struct {
 type fingerprint [sha256.Size]byte
 
 func (s *source) open() error {
+	for i, path := range s.paths {
+		if err := secret.Check(s.settings[i], path); err != nil {
+			return err
+		}
+	}
 	texts, prints, err := s.read()
 	if err == nil {
 		s.used, err = s.parse(texts)

@@ -2,12 +2,14 @@ package credentials
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
 	"lockd/internal/auth/access"
+	"lockd/internal/sys/secret"
 )
 
 // issuer signs JWTs.
@@ -75,7 +77,11 @@ func (i *issuer) readKeys(f fields, beside neighbours) error {
 	if f.has("keys-ca") || f.has("keys-bearer-file") {
 		return at(f.values["keys"], "with keys-ca or keys-bearer-file, keys must be an address that begins with https://")
 	}
-	text, err := beside.seen.read(beside.locate(path))
+	located, err := locateFile(f, "keys", beside)
+	if err != nil {
+		return err
+	}
+	text, err := beside.seen.read(located)
 	if err != nil {
 		return at(f.values["keys"], "%w", err)
 	}
@@ -98,14 +104,23 @@ func (i *issuer) parseAddress(url string, f fields, beside neighbours) (err erro
 		if !f.has(key) {
 			return "", nil
 		}
-		path, err := f.required(key)
-		return beside.locate(path), err
+		return locateFile(f, key, beside)
 	}
 	i.address.url = url
 	if i.address.caFile, err = optionalFile("keys-ca"); err == nil {
 		i.address.bearerFile, err = optionalFile("keys-bearer-file")
 	}
 	return err
+}
+
+// locateFile returns the path of the file that a key names.
+func locateFile(f fields, key string, beside neighbours) (string, error) {
+	path, err := f.required(key)
+	located := beside.locate(path)
+	if _, missing := os.Lstat(located); missing != nil && secret.In(path) {
+		return "", at(f.values[key], "%w", secret.Check(key, path))
+	}
+	return located, err
 }
 
 func (i *issuer) overlaps(other *issuer) bool { return oneBeginsOther(i.prefix(), other.prefix()) }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"lockd/internal/sys/hostnames"
+	"lockd/internal/sys/secret"
 	"lockd/internal/sys/utf8text"
 )
 
@@ -35,6 +36,12 @@ func checkURL(text string) error {
 		return errors.New("the address of the keys can't contain a user or a password; use keys-bearer-file")
 	}
 	return nil
+}
+
+// withoutQuery returns an address for messages. The query of a signed URL is a secret.
+func withoutQuery(address string) string {
+	address, _, _ = strings.Cut(address, "?")
+	return address
 }
 
 // throttledError says that an issuer asks for fewer requests.
@@ -60,7 +67,8 @@ func (a keyAddress) fetch(ctx context.Context, names *hostnames.Dialer) (string,
 	defer response.Body.Close()
 	switch code := response.StatusCode; {
 	case code/100 == 3:
-		return "", fmt.Errorf("it redirects to %.200q, and redirects are not followed", response.Header.Get("Location"))
+		return "", fmt.Errorf("it redirects to %.200q, and redirects are not followed",
+			withoutQuery(response.Header.Get("Location")))
 	case code == http.StatusTooManyRequests:
 		return "", throttledError{retryAfter(response.Header.Get("Retry-After"))}
 	case code != http.StatusOK:
@@ -90,7 +98,7 @@ func (a keyAddress) get(ctx context.Context, names *hostnames.Dialer) (*http.Res
 	if err != nil {
 		return nil, fmt.Errorf("keys-ca: %w", err)
 	}
-	proxy, err := http.ProxyFromEnvironment(request)
+	proxy, err := secret.ProxyFor(request)
 	if err != nil {
 		return nil, err
 	}

@@ -20,11 +20,20 @@ import (
 	"lockd/internal/sys/socket"
 )
 
+func TestATokenInPlaceOfItsFileIsNotShown(t *testing.T) {
+	const token = "eyJhbGciOiJFUzI1NiJ9.e30.hush"
+	for _, keys := range []string{token, "'https://a', keys-ca: " + token, "'https://a', keys-bearer-file: " + token} {
+		_, err := Load(writeRules(t, strings.Replace(oneRule, "a.json", keys, 1)))
+		require.ErrorContains(t, err, "seems to be a secret")
+		require.NotContains(t, err.Error(), "hush")
+	}
+}
+
 func TestOnlyTheAddressInTheRulesIsFetchedWithItsCAAndItsBearer(t *testing.T) {
 	routes := http.NewServeMux()
 	routes.HandleFunc("/keys", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.Header.Get("Authorization")) })
 	routes.HandleFunc("/huge", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, strings.Repeat(" ", 2<<20)) })
-	routes.Handle("/moved", http.RedirectHandler("/keys", http.StatusFound))
+	routes.Handle("/moved", http.RedirectHandler("/keys?signature=hush", http.StatusFound))
 	routes.HandleFunc("/busy", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Retry-After", "30")
 		w.WriteHeader(http.StatusTooManyRequests)
@@ -40,7 +49,7 @@ func TestOnlyTheAddressInTheRulesIsFetchedWithItsCAAndItsBearer(t *testing.T) {
 		require.Equal(t, "Bearer "+token, must(good.fetch(t.Context(), names)))
 	}
 	for cause, address := range map[string]keyAddress{
-		"redirects are not followed": {url: server.URL + "/moved", caFile: good.caFile},
+		`"/keys", and redirects are`: {url: server.URL + "/moved", caFile: good.caFile},
 		"larger than 1 MiB":          {url: server.URL + "/huge", caFile: good.caFile},
 		"404 Not Found":              {url: server.URL + "/other", caFile: good.caFile},
 		"verify certificate":         {url: good.url},

@@ -202,22 +202,23 @@ func (f *KeyFetcher) note(s *keySource, text string, err error) bool {
 	if err == nil {
 		keys, skipped, err = parseKeySet(nullKeys.ReplaceAllString(text, `"keys": []`))
 	}
+	address := withoutQuery(s.address.url)
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	switch {
 	case err != nil && s.err == nil:
-		f.logger.Warn("the keys of an issuer can't be fetched", "address", s.address.url, "cause", err, "keys_in_use", len(s.keys))
+		f.logger.Warn("the keys of an issuer can't be fetched", "address", address, "cause", err, "keys_in_use", len(s.keys))
 	case err == nil && (!s.fetched || !slices.Equal(describeKeys(keys), describeKeys(s.keys))):
-		f.logger.Info("fetched the keys of an issuer", "address", s.address.url, "keys", len(keys))
+		f.logger.Info("fetched the keys of an issuer", "address", address, "keys", len(keys))
 		s.fetched, s.keys = true, keys
 		signal(f.changed)
 		signal(f.unsaved)
 	case err == nil && s.err != nil:
-		f.logger.Info("the keys of an issuer can be fetched again", "address", s.address.url)
+		f.logger.Info("the keys of an issuer can be fetched again", "address", address)
 	}
 	if causes := fmt.Sprint(skipped); len(skipped) > 0 && causes != s.skipped {
 		s.skipped = causes // no warning in the status: an issuer may well publish keys for other purposes
-		f.logger.Warn("some keys of an issuer are not used", "address", s.address.url, "cause", fmt.Sprintf("%.1000s", causes))
+		f.logger.Warn("some keys of an issuer are not used", "address", address, "cause", fmt.Sprintf("%.1000s", causes))
 	}
 	s.err = err
 	return err == nil
