@@ -73,6 +73,29 @@ func TestAnEditIsReportedUntilItIsExported(t *testing.T) {
 	require.Empty(t, lockd(environment, "list").errors, "a companion needs no endpoints")
 }
 
+func TestAFileThatMayLeadToAnotherClusterIsRefused(t *testing.T) {
+	t.Parallel()
+	for content, isRefused := range map[string]bool{
+		"": true, " \n# comment\n": true, "{}": true, "endpoints:": true, "tls: false": true, "endpoints: b:1": true,
+		"data: x\nlisten: 127.0.0.1:7500": true, "data: x": false, "endpoints: a:1,b:1": false,
+	} {
+		config := clitest.Configuration(t, content)
+		written := companion.Settings{Endpoints: []string{"a:1"}}
+		require.NoError(t, os.WriteFile(companion.PathOf(config), written.Encode(), 0o600))
+		// With its missing certificate, a command that accepts the file fails before it connects.
+		accepts := func(words string, variables ...string) bool {
+			got := lockd(variables, append(strings.Fields(words), "--config", config, "--tls-ca", "missing.pem")...)
+			accepted := strings.Contains(got.errors, "missing.pem")
+			require.True(t, accepted || strings.Contains(got.errors, "run lockd access export"), got.errors)
+			return accepted
+		}
+		require.Equal(t, isRefused, !accepts("acquire a"), content)
+		require.True(t, accepts("status"), content)
+		require.True(t, accepts("acquire a --endpoints c:1"), content)
+		require.True(t, accepts("acquire a", "LOCKD_ENDPOINTS=c:1"), content)
+	}
+}
+
 func TestExportKeepsURLsUntilTheyAreOutdated(t *testing.T) {
 	t.Parallel()
 	config := clitest.Configuration(t, "")

@@ -3,10 +3,15 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"os"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"google.golang.org/grpc/grpclog"
 
 	"lockd/cmd/lockd/internal/access"
@@ -20,6 +25,7 @@ import (
 	"lockd/cmd/lockd/internal/supervise"
 	"lockd/cmd/lockd/internal/syntax"
 	"lockd/internal/commandline"
+	"lockd/internal/sys/secret"
 )
 
 func main() {
@@ -45,9 +51,28 @@ func run(arguments, environment []string, out, errors io.Writer) int {
 	code := exit.Code(err)
 	if _, quiet := err.(exit.Quiet); err != nil && !quiet {
 		command, _, _ := root.Find(arguments) // the root, if the arguments name no command
-		output.Say(command, exit.Sentence(cmp.Or(missingDashes(command, arguments), err)))
+		err = withoutSecrets(cmp.Or(missingDashes(command, arguments), err), command, arguments)
+		output.Say(command, exit.Sentence(err))
 	}
 	return code
+}
+
+// withoutSecrets replaces a usage error that quotes an argument in which there is a secret. The parsers of flags and
+// arguments quote what they refuse, and also parts of it, so nothing of that error is kept.
+func withoutSecrets(err error, command *cobra.Command, arguments []string) error {
+	var accepted []string // package settings has checked these; the digest of --confirm only looks like a secret
+	command.Flags().Visit(func(flag *pflag.Flag) { accepted = append(accepted, flag.Value.String()) })
+	for i, argument := range arguments {
+		_, value, _ := strings.Cut(argument, "=") // of --flag=value, or of ID=HOST:PORT
+		for _, text := range []string{argument, value} {
+			quoted := strings.Trim(strconv.Quote(text), `"`)
+			isShown := strings.Contains(err.Error(), text) || strings.Contains(err.Error(), quoted)
+			if isShown && exit.Code(err) == exit.Usage && !slices.Contains(accepted, text) && secret.In(text) {
+				return secret.Check(fmt.Sprint("argument ", i+1), text)
+			}
+		}
+	}
+	return err
 }
 
 func newRoot(environment []string) *cobra.Command {

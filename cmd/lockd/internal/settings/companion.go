@@ -3,6 +3,7 @@ package settings
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -41,17 +42,49 @@ func ConnectionIn(command *cobra.Command, config string) (found companion.Settin
 	return found, nil
 }
 
-// outdatedCompanion returns a warning if the libraries may take their locks from another cluster than the command. They
-// can't notice that themselves.
-func (s *source) outdatedCompanion() []string {
+// checkCluster refuses a configuration file with which a client command may take its locks in another cluster than
+// other clients do. It only warns if a flag or a variable gives the endpoints, and for lockd status, with which the
+// user finds out what is wrong. Call it while the command's flags have only what was typed.
+func (s *source) checkCluster(command *cobra.Command) (warnings []string, err error) {
+	overridden := command.Flags().Changed("endpoints") || s.variables["endpoints"] != ""
+	problem, severe := s.outdatedCompanion()
+	if !overridden && s.lacksEndpoints() {
+		const text = "%s has no endpoints; add them and %s, or give neither --config nor LOCKD_CONFIG to use lockd dev"
+		problem, severe = fmt.Sprintf(text, s.file, s.exportHint()), true
+	}
+	switch {
+	case problem == "":
+		return nil, nil
+	case severe && !overridden && command.CommandPath() != "lockd status":
+		return nil, exit.UsageError("%s", problem)
+	}
+	return []string{problem}, nil
+}
+
+// lacksEndpoints reports whether there is a file that does not say where the cluster is. The file of a member that
+// listens at the default port does say so, because the default endpoints reach that member.
+func (s *source) lacksEndpoints() bool {
+	isMember := s.text("data")+s.text("peers") != ""
+	atDefault := s.text("listen") == "" || strings.HasSuffix(s.text("listen"), ":7400")
+	return s.file != "" && len(addresslist.Split(s.text("endpoints"))) == 0 && !(isMember && atDefault)
+}
+
+// outdatedCompanion describes a companion with other endpoints, which the libraries can't notice themselves. If the two
+// files share an endpoint, they still name one cluster.
+func (s *source) outdatedCompanion() (problem string, disjoint bool) {
 	endpoints, path := addresslist.Split(s.text("endpoints")), companion.PathOf(s.file)
 	if len(endpoints) == 0 {
-		return nil
+		return "", false
 	}
 	written, err := companion.Read(path)
 	if err != nil || written.Fits(endpoints) {
-		return nil
+		return "", false
 	}
-	return []string{fmt.Sprintf("the client libraries read %s, which has other endpoints; "+
-		"run lockd access export --config %s", path, output.ShellWord(s.file))}
+	isShared := func(endpoint string) bool { return slices.Contains(written.Endpoints, endpoint) }
+	return fmt.Sprintf("the client libraries read %s, which has other endpoints; %s", path, s.exportHint()),
+		!slices.ContainsFunc(endpoints, isShared)
+}
+
+func (s *source) exportHint() string {
+	return "run lockd access export --config " + output.ShellWord(s.file)
 }

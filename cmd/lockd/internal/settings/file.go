@@ -81,15 +81,15 @@ func scalar(node *yaml.Node) (string, error) {
 	return "", errors.New("this is a map; write a plain value, or a list of them, as in: peers: [1=10.0.0.1:7401, 2=10.0.0.2:7401]")
 }
 
-// plainText refuses characters that would go unnoticed in a value.
+// plainText refuses characters that would go unnoticed in a value. It does not quote the value, which may be a secret.
 func plainText(value string) (string, error) {
 	value = strings.TrimSpace(value) // no-break spaces, too
 	first, _ := utf8.DecodeRuneInString(value)
 	switch {
 	case strings.ContainsRune(value, utf8.RuneError):
-		return "", fmt.Errorf("%q is not UTF-8: save the file in that encoding", value)
+		return "", errors.New("the value is not UTF-8: save the file in that encoding")
 	case strings.ContainsRune("“”„‟«»‘’‚‛", first):
-		return "", fmt.Errorf("%s is in typographic quotes, which would be part of the value: write \"…\", or no quotes", value)
+		return "", errors.New(`the value is in typographic quotes, which would be part of it: write "…", or no quotes`)
 	}
 	return value, nil
 }

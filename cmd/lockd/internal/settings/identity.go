@@ -7,7 +7,8 @@ import (
 )
 
 // replacedIdentity returns a warning if --config names a file with an identity, and a variable gives the command
-// another one. Call it while flags has only what was typed.
+// another one. It does not quote the variable, which may be the credential itself. Call it while flags has only what
+// was typed.
 func (s *source) replacedIdentity(flags *pflag.FlagSet) []string {
 	if !flags.Changed(Config) || s.text("credential-file")+s.text("tls-cert") == "" {
 		return nil
@@ -18,8 +19,7 @@ func (s *source) replacedIdentity(flags *pflag.FlagSet) []string {
 		case flags.Changed(name):
 			return nil
 		case inVariable != "" && !IsSameFile(inVariable, inFile):
-			return []string{fmt.Sprintf("the variable %s replaces the identity in %s with that of %s",
-				Variable(name), s.file, inVariable)}
+			return []string{fmt.Sprintf("the variable %s replaces the identity in %s", Variable(name), s.file)}
 		case inFile != "":
 			return nil
 		}

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -24,6 +25,7 @@ import (
 	"lockd/cmd/lockd/internal/exit"
 	"lockd/cmd/lockd/internal/output"
 	"lockd/internal/commandline"
+	"lockd/internal/sys/secret"
 )
 
 // Config is the setting that names the configuration file.
@@ -48,6 +50,9 @@ func Apply(command *cobra.Command, environment []string) error {
 	}
 	known := settingNames(command.Root())
 	s := source{file: ConfigFile(command, environment)}
+	if err := checkTyped(command, s.file); err != nil {
+		return exit.UsageError("%w", err)
+	}
 	var warnings []string
 	s.variables, warnings = readVariables(environment, known)
 	warnings = append(warnings, commandline.RepeatWarnings(command.Flags())...)
@@ -58,13 +63,48 @@ func Apply(command *cobra.Command, environment []string) error {
 		}
 	}
 	if command.Flags().Lookup("credential-file") != nil { // the command is a client
-		warnings = slices.Concat(warnings, s.replacedIdentity(command.Flags()), s.outdatedCompanion())
+		doubts, err := s.checkCluster(command)
+		if err != nil {
+			return err
+		}
+		warnings = slices.Concat(warnings, s.replacedIdentity(command.Flags()), doubts)
 	}
 	err = s.setAll(command.Flags())
 	if quiet, err := command.Flags().GetBool(Quiet); (err != nil || !quiet) && len(warnings) > 0 {
 		output.Warn(command, strings.Join(warnings, "; "))
 	}
 	return err
+}
+
+// checkTyped refuses a secret in the flags and arguments of the command line, or in place of the configuration file.
+func checkTyped(command *cobra.Command, config string) error {
+	err := secret.Check("--config or "+Variable(Config), config)
+	if locationArgument.MatchString(command.Use) {
+		err = cmp.Or(err, secret.Check("an argument", command.Flags().Args()...))
+	}
+	command.Flags().Visit(func(flag *pflag.Flag) {
+		value := flag.Value.String()
+		if flag.Value.Type() == "stringSlice" {
+			value = strings.Trim(value, "[]")
+		}
+		err = cmp.Or(err, checkSecret(flag, value, "--"+flag.Name))
+	})
+	return err
+}
+
+// locationArgument matches the usage of a command whose arguments are paths or addresses.
+var locationArgument = regexp.MustCompile(`FILE|DIRECTORY|HOST`)
+
+// locations are the kinds of flags that take paths or addresses. Free text, such as a lock's value, may be anything.
+var locations = []string{
+	"file", "directory", "directories", "address", "addresses", "hosts", "names", "members", "ID=HOST:PORT,...",
+}
+
+func checkSecret(flag *pflag.Flag, value, where string) error {
+	if kind, _ := pflag.UnquoteUsage(flag); !slices.Contains(locations, kind) {
+		return nil
+	}
+	return secret.Check(where, value)
 }
 
 // ConfigFile returns the path of the configuration file, or "" if there is none.
@@ -156,9 +196,13 @@ func setFlag(flags *pflag.FlagSet, name, value, where string) error {
 	if flags.Lookup(name).Value.Type() == "bool" {
 		text = boolText(value)
 	}
+	if err := checkSecret(flags.Lookup(name), value, where); err != nil {
+		return exit.UsageError("%w", err)
+	}
 	err := flags.Set(name, text)
 	if invalid, is := errors.AsType[*pflag.InvalidValueError](err); is {
-		return exit.UsageError("%s: %q is not a valid value: %w", where, value, invalid.Unwrap())
+		err = fmt.Errorf("%s: %q is not a valid value: %w", where, value, invalid.Unwrap())
+		return exit.UsageError("%w", cmp.Or(secret.Check(where, value), err))
 	}
 	if err != nil {
 		return exit.UsageError("%s: %w", where, err)
