@@ -39,6 +39,8 @@ export class Channel implements Tenant {
       );
       this.#scheduler = { thread, client };
     }
+    const { urls, tls } = this.settings;
+    if (!tls.ca && urls.some((url) => url.startsWith("https:"))) this.#scheduler.thread.shareCAs();
     const id = ++this.#lastId;
     this.#operations.set(id, operation);
     this.keepAlive(id);

@@ -102,6 +102,8 @@ export type Order =
     }
   | { type: "command"; client: number; command: Command }
   | { type: "resume" }
+  /** The CAs that the caller's thread trusts by default. */
+  | { type: "trust"; certificates: string[] }
   | { type: "drop"; client: number }
   /** The process is about to exit. The worker notifies `done` when it has no ticket left to release. */
   | { type: "exit"; done: SharedArrayBuffer };

@@ -1,9 +1,11 @@
 // The caller's side of the worker thread. It uses no timers, so fake timers in users' tests can't stall it.
 
+import { getCACertificates } from "node:tls";
 import { Worker } from "node:worker_threads";
 import { isNode, steady, usesUptime } from "./clock.js";
 import { messageOf } from "./errors.js";
 import type { CredentialFile, FromWorker, Order, Remembered, Report, Settings, ToWorker } from "./messages.js";
+import { areSameCAs } from "./tls.js";
 import { workerSource } from "./worker-source.js";
 
 /** How long an exiting process waits for the release of its spare tickets and of the waits that it has given up. */
@@ -31,6 +33,7 @@ export class Thread {
   #backlog: Order[] | undefined = isNode ? undefined : [];
   #lastClient = 0;
   #references = 0;
+  #trusted: string[] | undefined;
 
   private constructor() {
     this.#worker.on("message", (message: FromWorker) => this.#receive(message));
@@ -52,6 +55,14 @@ export class Thread {
     this.#tenants.set(client, tenant);
     this.post({ type: "open", client, settings, member, remembered, credential });
     return client;
+  }
+
+  /** Passes on this thread's default CAs. Neither --use-system-ca nor `setDefaultCACertificates` reaches a worker. */
+  shareCAs(): void {
+    const certificates = getCACertificates("default");
+    if (this.#trusted && areSameCAs(certificates, this.#trusted)) return;
+    this.#trusted = certificates;
+    this.post({ type: "trust", certificates });
   }
 
   drop(client: number): void {

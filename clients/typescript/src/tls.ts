@@ -9,3 +9,7 @@ export function loadTls({ ca, cert, key }: Settings["tls"]): { ca?: string; cert
 function load(pem: Pem): string {
   return "text" in pem ? pem.text : readFileSync(pem.path, "utf8");
 }
+
+export function areSameCAs(a: string[], b: string[]): boolean {
+  return a === b || (a.length === b.length && a.every((certificate, index) => certificate === b[index]));
+}

@@ -5,6 +5,7 @@ import { createServer } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { getCACertificates, setDefaultCACertificates } from "node:tls";
 import { connect, mockMember, runProgram } from "./support.mjs";
 
 const scratch = mkdtempSync(join(tmpdir(), "lockd-tls-"));
@@ -49,6 +50,16 @@ test("the files of LOCKD_CONFIG are found from its directory, and a variable rep
   const variables = { LOCKD_CONFIG: join(scratch, "ours/team.yaml"), LOCKD_TLS_KEY: ours.client.key };
   const program = runProgram(t, `import { lock } from "lockd"; console.log((await lock("a")).held)`, variables);
   assert.equal(await program.line(), "true");
+});
+
+test("the default CAs of the caller's thread are trusted, also if they change while the worker runs", async (t) => {
+  const { urls } = await secureMember(t);
+  const { ca, ...identity } = ours.client;
+  const [client, before] = [connect(t, { urls, tls: identity }), getCACertificates("default")];
+  t.after(() => setDefaultCACertificates(before));
+  await assert.rejects(client.lock("a", { ttlMs: 2000 }), { code: "unavailable", message: /certificate/ });
+  setDefaultCACertificates([readFileSync(ca, "utf8")]);
+  assert.equal(await client.using("a", (lock) => lock.held), true);
 });
 
 test("a server of another CA is refused, and replaced files are picked up", async (t) => {

@@ -1,10 +1,12 @@
 // The worker thread. It makes all calls of all clients, so that renewals go on while the caller's event loop is
 // blocked, and nothing that the program does to its own `fetch`, HTTP agents or timers affects them.
 
+import { getCACertificates, setDefaultCACertificates } from "node:tls";
 import { parentPort } from "node:worker_threads";
 import { isNode, Now, steady } from "../clock.js";
 import type { Command, FromWorker, Report, ToWorker } from "../messages.js";
 import { Directory } from "../names.js";
+import { areSameCAs } from "../tls.js";
 import { Runner } from "./runner.js";
 
 /** A worker without clients is kept for this long, because starting another one is slow. */
@@ -49,6 +51,9 @@ function receive(order: ToWorker): void {
     clearTimeout(lingering);
   } else if (order.type === "resume") {
     commandAll({ type: "resume" });
+  } else if (order.type === "trust") {
+    // The list lacks the CAs of --use-openssl-ca and of Deno's --cert, so setting an equal one could lose them.
+    if (!areSameCAs(order.certificates, getCACertificates("default"))) setDefaultCACertificates(order.certificates);
   } else if (order.type === "drop") {
     runners.get(order.client)?.stop();
     runners.delete(order.client);
