@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -66,6 +67,19 @@ func TestEmptyMembersWaitForInit(t *testing.T) {
 			c.StartAll()
 			user = c.Client()
 		}
+	})
+}
+
+// The clients for Python and TypeScript give up on a call after a second, so a later answer would not reach them.
+func TestAHoldLearnsAtOnceThatTheClusterIsNotFormed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := orchestrated(t, 3)
+		c.awaitNotReady(1, "wait for lockd init")
+		began := time.Now()
+		require.Contains(t, c.post(1, "/v1/hold", `{"name": "a"}`).Message, "wait for lockd init")
+		require.Contains(t, c.post(1, "/v2/hold", `{"tickets": [{"name": "a"}]}`).Message, "wait for lockd init")
+		require.Less(t, time.Since(began), time.Second)
 	})
 }
 

@@ -143,7 +143,7 @@ func (s operationsService) Init(ctx context.Context, m *lockdv1.InitRequest) (*l
 
 func (s operationsService) HoldBatch(ctx context.Context, m *lockdv1.HoldBatchRequest) (*lockdv1.HoldBatchResponse, error) {
 	response, err := unary[*lockdv1.HoldBatchResponse](ctx, s.clients, m)
-	return response, withoutRedirect(ctx, err)
+	return response, s.clients.withoutRedirect(ctx, err)
 }
 
 func (s operationsService) AcquireStrict(ctx context.Context, m *lockdv1.AcquireStrictRequest) (*lockdv1.Result, error) {

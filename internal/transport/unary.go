@@ -74,6 +74,9 @@ func answerOrRelay[Response proto.Message](ctx context.Context, c *Clients, call
 	if err == nil || c.relay == nil || isRelayed(ctx) || call.traits.Path == api.LocalPath {
 		return response, err
 	}
+	if isHold(request) && c.isUnformed() { // a search would outlast the client's timeout, and so hide the cause
+		return response, err
+	}
 	search := leaderSearch{leadersearch.New(request), c, call.message, unsequencedIn(ctx), time.Now()}
 	search.shouldRetry(first) // so that it knows if that attempt may have been executed
 	for search.shouldRetry(err) && c.relays() {
