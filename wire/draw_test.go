@@ -334,7 +334,7 @@ func drawInspected(t *rapid.T) api.Inspected {
 			ElectionTimeout: drawTime(t, "election timeout"), ElectionTime: drawTime(t, "election time"),
 			Sync: drawTime(t, "sync"), Links: drawSlice(t, "links", drawLink),
 		},
-		Time: drawTime(t, "time"), GrantDelay: drawTime(t, "grant delay"), FloorLead: drawTime(t, "floor lead"),
+		Time: drawTime(t, "time"), GrantDelay: drawTime(t, "grant delay"),
 		Version: lockfsm.Version(rapid.Byte().Draw(t, "version")), Supports: lockfsm.Version(rapid.Byte().Draw(t, "supports")),
 		Counts: lockfsm.Counts{
 			Sessions: drawSize(t, "sessions"), Locks: drawSize(t, "locks"),

@@ -87,7 +87,6 @@ func inspectedToProto(i api.Inspected) *lockdv1.StatusResponse {
 		Sync: duration(n.Sync), Links: each(n.Links, linkToProto), AccessRules: i.AccessRules, ReportOnly: i.ReportOnly,
 		RulesRequired: i.RulesRequired, RulesStale: i.RulesStale, GrantDelay: duration(i.GrantDelay),
 		Release: i.Release, Problems: each(i.Problems, problemToProto), Warnings: i.Warnings,
-		FloorLead: duration(i.FloorLead),
 	}
 }
 
@@ -101,8 +100,7 @@ func inspectedFromProto(m *lockdv1.StatusResponse) api.Inspected {
 	return api.Inspected{
 		AccessRules: m.GetAccessRules(), ReportOnly: m.GetReportOnly(), RulesRequired: m.GetRulesRequired(),
 		RulesStale: m.GetRulesStale(), GrantDelay: m.GetGrantDelay().AsDuration(),
-		FloorLead: m.GetFloorLead().AsDuration(),
-		Release:   m.GetRelease(), Problems: each(m.GetProblems(), problemFromProto), Warnings: m.GetWarnings(),
+		Release: m.GetRelease(), Problems: each(m.GetProblems(), problemFromProto), Warnings: m.GetWarnings(),
 		Node: raft.Status{
 			ID: raft.ID(m.GetId()), Role: role, Term: raft.Term(m.GetTerm()),
 			Vote: raft.ID(m.GetVote()), Leader: raft.ID(m.GetLeader()), Transfer: raft.ID(m.GetTransfer()),

@@ -32,8 +32,6 @@ type Inspected struct {
 
 	// GrantDelay is how long a recovered cluster still grants no lock, from Time on. Zero: no delay is running.
 	GrantDelay time.Duration
-	// FloorLead is how far the floor within the tokens is ahead of this member's wall clock. Zero: it is not.
-	FloorLead time.Duration
 
 	// Release is that of this member's binary, such as "0.8.0". It is empty if the binary is too old to say.
 	Release  string

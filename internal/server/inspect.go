@@ -14,7 +14,6 @@ func (s *Server) inspect() api.Inspected {
 	seen := api.Inspected{Node: status, Time: s.machine.Time(), Counts: s.machine.Counts(), Version: s.machine.Version(), Supports: s.config.Version}
 	seen.RulesRequired = s.rulesRequired()
 	seen.GrantDelay = max(0, s.machine.Settings().GrantsFrom-seen.Time)
-	seen.FloorLead = s.machine.FloorLead(s.stamps.clockOrigin + unixTime(s.now))
 	for _, f := range s.node.Followers() {
 		seen.Members = append(seen.Members, api.Progress{
 			Member: f.ID, Match: f.Match, Lag: lag(&status, f.Match), Active: f.Active, Learner: f.Learner, Slow: f.Slow, Full: f.Full,

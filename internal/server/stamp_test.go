@@ -52,19 +52,6 @@ func TestALeaderThatGrantsRaisesTheFloorWithinAMinute(t *testing.T) {
 	require.Greater(t, c.result(lockfsm.Release{Name: "a", Token: token}).Current, elsewhere, "the waiter's token")
 }
 
-func TestEveryMemberReportsAFloorFromAClockThatWasAhead(t *testing.T) {
-	const tenYears = 3650 * 24 * time.Hour
-	c := newCluster(t, 3)
-	c.setClocks()
-	c.leader().inbox = append(c.leader().inbox, TimeOfDay{At: in2027 + unixTime(tenYears)})
-	c.grant(c.open(time.Hour), 1, "a")
-	c.setClocks()
-	c.pass(time.Second)
-	for _, m := range c.members {
-		require.InDelta(t, tenYears, m.server.inspect().FloorLead, float64(time.Minute))
-	}
-}
-
 func TestTheFirstGrantAfterTheUpgradeIsAboveTheFloor(t *testing.T) {
 	c := newCluster(t, 3, withOldProgram(1, 2, 3))
 	old, next := c.leader(), c.followers()[0]

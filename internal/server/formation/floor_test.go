@@ -2,9 +2,7 @@ package formation
 
 import (
 	"encoding/hex"
-	"math"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -53,23 +51,4 @@ func TestALaterRecoveryOfABackupHasHigherTokensWhateverItDraws(t *testing.T) {
 		return machine.Last()
 	}
 	require.Greater(t, last(0, in2027+1), last(1<<52-1, in2027))
-}
-
-// These tokens are far higher than the clock's microseconds, but they are in a range with a floor of its own.
-func TestANewRangeOfTokensDoesNotPutTheFloorAheadOfTheClock(t *testing.T) {
-	const now lockfsm.UnixTime = 1_800_000_000_000
-	epoch, err := lockfsm.NextEpoch(lockfsm.Floor(0, 2*now), math.MaxUint64)
-	require.NoError(t, err)
-	for name, first := range map[string]raft.Snapshot{
-		"recover": RecoveredSnapshot(epoch, lockfsm.Newest, lockfsm.Settings{GrantsFrom: time.Hour}, now),
-		"restore": RecoveredSnapshot(epoch, lockfsm.Oldest, lockfsm.Settings{}, now),
-		"--above": floorSnapshot(epoch, 0),
-	} {
-		machine, err := lockfsm.Restore(first.Data)
-		require.NoError(t, err)
-		require.Zero(t, machine.FloorLead(now), name)
-		machine.RaiseTokens(now + 5000)
-		require.Equal(t, 5*time.Second, machine.FloorLead(now), name)
-		require.Zero(t, machine.FloorLead(0), "%s: this clock sets no floor", name)
-	}
 }
