@@ -76,8 +76,8 @@ func TestAnEditIsReportedUntilItIsExported(t *testing.T) {
 func TestAFileThatMayLeadToAnotherClusterIsRefused(t *testing.T) {
 	t.Parallel()
 	for content, isRefused := range map[string]bool{
-		"": true, " \n# comment\n": true, "{}": true, "endpoints:": true, "tls: false": true, "endpoints: b:1": true,
-		"data: x\nlisten: 127.0.0.1:7500": true, "data: x": false, "endpoints: a:1,b:1": false,
+		"": true, " \n# comment\n": true, "{}": true, "endpoints:\ntimeout: 5s": true, "endpoints: b:1": true,
+		"timeout: 5s": false, "data: x": false, "endpoints: a:1,b:1": false,
 	} {
 		config := clitest.Configuration(t, content)
 		written := companion.Settings{Endpoints: []string{"a:1"}}

@@ -43,3 +43,9 @@ func TestNoCommandShowsASecret(t *testing.T) {
 		refuses(nil, "member add", "4="+value)
 	}
 }
+
+func TestANewPathMayBeNamedByAHash(t *testing.T) {
+	t.Chdir(t.TempDir())
+	succeed(t, "cert ca before-0123456789abcdef0123456789abcdef01234567")
+	succeed(t, "setup 127.0.0.1 --into 0123456789abcdef0123456789abcdef01234567")
+}

@@ -12,11 +12,11 @@ var grantTerms = map[string]string{
 	"seats": "/v2/acquire and /v2/hold", "shared": "/v2/acquire and /v2/hold", "ttl": "/v1/sessions and /v1/hold",
 	"atleast": "/v2/acquire", "atmost": "/v2/acquire", "waitlimit": "/v2/acquire",
 	"atleastms": "/v2/hold", "atmostms": "/v2/hold", "waitms": "/v2/hold", "ttlms": "/v2/hold",
-	"names": "/v2/hold", "action": "/v2/hold",
+	"names": "/v2/hold",
 }
 
 // defaultValue matches the values that ask for nothing, in JSON or in a URL.
-var defaultValue = regexp.MustCompile(`^(null|""|\[\s*\]|"?(false|HOLD|0[0.]*(ms|s|m|h)?)"?)$`)
+var defaultValue = regexp.MustCompile(`^(null|""|\[\s*\]|"?(false|0[0.]*(ms|s|m|h)?)"?)$`)
 
 // callsWithTerm returns the calls that have the field name, if request must not drop that field with this value.
 // Otherwise it returns "". Only requests that shape a grant are checked, so that no field can hold up a release.

@@ -61,12 +61,11 @@ func (s *source) checkCluster(command *cobra.Command) (warnings []string, err er
 	return []string{problem}, nil
 }
 
-// lacksEndpoints reports whether there is a file that does not say where the cluster is. The file of a member that
-// listens at the default port does say so, because the default endpoints reach that member.
+// lacksEndpoints reports whether the file or its list of endpoints is empty, as after a failed download or a template
+// without values. A file with other settings alone, such as a member's, relies on the default endpoints.
 func (s *source) lacksEndpoints() bool {
-	isMember := s.text("data")+s.text("peers") != ""
-	atDefault := s.text("listen") == "" || strings.HasSuffix(s.text("listen"), ":7400")
-	return s.file != "" && len(addresslist.Split(s.text("endpoints"))) == 0 && !(isMember && atDefault)
+	_, listed := s.keys["endpoints"]
+	return s.file != "" && (len(s.keys) == 0 || listed && len(addresslist.Split(s.text("endpoints"))) == 0)
 }
 
 // outdatedCompanion describes a companion with other endpoints, which the libraries can't notice themselves. If the two

@@ -92,16 +92,15 @@ func checkTyped(command *cobra.Command, config string) error {
 	return err
 }
 
-// locationArgument matches the usage of a command whose arguments are paths or addresses.
-var locationArgument = regexp.MustCompile(`FILE|DIRECTORY|HOST`)
+// locationArgument matches the usage of a command whose arguments are addresses, or a file to read.
+var locationArgument = regexp.MustCompile(`=HOST|^setup HOST|^restore FILE`)
 
-// locations are the kinds of flags that take paths or addresses. Free text, such as a lock's value, may be anything.
-var locations = []string{
-	"file", "directory", "directories", "address", "addresses", "hosts", "names", "members", "ID=HOST:PORT,...",
-}
+// locations are the kinds of flags that take addresses, or paths to read. Free text, such as a lock's value, may be
+// anything. So may a path to create, such as a backup that is named after a commit's hash.
+var locations = []string{"file", "address", "addresses", "hosts", "names", "members", "ID=HOST:PORT,..."}
 
 func checkSecret(flag *pflag.Flag, value, where string) error {
-	if kind, _ := pflag.UnquoteUsage(flag); !slices.Contains(locations, kind) {
+	if kind, _ := pflag.UnquoteUsage(flag); !slices.Contains(locations, kind) && flag.Name != "ca" {
 		return nil
 	}
 	return secret.Check(where, value)
