@@ -105,7 +105,10 @@ func (x *exchange) serve(next http.Handler, r *http.Request) {
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		x.guarded.Body = x.body
-		*r = *x.guarded.WithContext(x.ctx)
+		*r = x.guarded
+		if r.Context() == &x.handlerCtx { // the guard cancels that one before outer middleware goes on
+			*r = *r.WithContext(x.ctx)
+		}
 	}()
 	next.ServeHTTP(&x.response, &x.guarded)
 }
@@ -155,8 +158,9 @@ func (x *exchange) abort() {
 func (x *exchange) finish() {
 	x.mu.Lock()
 	// A handler that has given up because of its context would answer 200, or its partial response would look complete.
+	// Output after the cancellation proves nothing, because a deferred flush or a framework writes then too.
 	// If the outer context has ended as well, the connection may have gone on to later requests.
-	if x.expired && x.handlerCtx.watched.Load() && !x.response.decided && x.ctx.Err() == nil {
+	if x.expired && x.handlerCtx.watched.Load() && !x.response.failed && x.ctx.Err() == nil {
 		x.abort()
 	}
 	// An HTTP/1 server watches the connection with a read of its own. If that has timed out, it has cancelled the

@@ -27,7 +27,8 @@ var pieces = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 type response struct {
 	x       *exchange
 	begun   bool          // the handler has chosen its status
-	decided bool          // it has done so after its context was cancelled
+	failed  bool          // that status is an error
+	broken  error         // of the server's writer; without it, output would pile up in the piece
 	piece   *bytes.Buffer // output that the server has not got yet; nil until it is needed
 	running chan any      // of an abandoned call, which still uses the server's writer and the piece
 }
@@ -50,14 +51,10 @@ func (r *response) WriteHeader(status int) {
 		_ = r.await(func() error { r.x.w.WriteHeader(status); return nil })
 		return
 	}
-	r.begin()
-	r.x.w.WriteHeader(status)
-}
-
-func (r *response) begin() {
 	if !r.begun {
-		r.begun, r.decided = true, r.x.handlerCtx.Context.Err() != nil
+		r.begun, r.failed = true, status >= http.StatusBadRequest
 	}
+	r.x.w.WriteHeader(status)
 }
 
 func (r *response) Write(p []byte) (n int, err error) {
@@ -65,9 +62,12 @@ func (r *response) Write(p []byte) (n int, err error) {
 		return 0, err
 	}
 	defer r.x.endWrite()
-	r.begin()
+	r.begun = true
 	if r.x.abandon == nil {
 		return r.x.w.Write(p)
+	}
+	if r.broken != nil {
+		return 0, r.broken
 	}
 	if r.piece == nil {
 		if n, err = r.writeFirst(p); n == len(p) || err != nil {
@@ -99,11 +99,11 @@ func (r *response) writeFirst(p []byte) (int, error) {
 	return r.x.w.Write(nil)
 }
 
-func (r *response) sendPiece() (err error) {
-	if r.piece != nil {
-		_, err = r.piece.WriteTo(r.x.w)
+func (r *response) sendPiece() error {
+	if r.piece != nil && r.broken == nil {
+		_, r.broken = r.piece.WriteTo(r.x.w)
 	}
-	return err
+	return r.broken
 }
 
 // ReadFrom lets an HTTP/1 server use sendfile. The first bytes go through Write, because the wait for a source that is
@@ -135,7 +135,7 @@ func (r *response) FlushError() error {
 	if r.x.abandon != nil && !r.begun { // as in writeFirst
 		r.x.w.WriteHeader(http.StatusOK)
 	}
-	r.begin()
+	r.begun = true
 	return r.await(func() error {
 		if err := r.sendPiece(); err != nil {
 			return err

@@ -111,6 +111,19 @@ func TestAnAbandonedWriteUsesACopyAndEndsBeforeTheRequest(t *testing.T) {
 	})
 }
 
+type disconnected struct{ http.ResponseWriter }
+
+func (disconnected) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
+
+func TestOutputDoesNotPileUpAfterAFailedWrite(t *testing.T) {
+	New().Handler(byPath, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		for range 100 {
+			_, _ = w.Write(make([]byte, minPiece))
+		}
+		require.LessOrEqual(t, w.(*response).piece.Len(), minPiece)
+	})).ServeHTTP(disconnected{httptest.NewRecorder()}, requestOverHTTP2())
+}
+
 func TestAPanicOfTheWriterReachesTheHandler(t *testing.T) {
 	guarded := New().Handler(byPath, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.(http.Flusher).Flush()
@@ -124,10 +137,14 @@ type panicking struct{ http.ResponseWriter }
 func (panicking) Flush() { panic("flush") }
 
 func TestAStaleHandlersContextIsCancelledAfterTheGrace(t *testing.T) {
-	for name, c := range map[string]struct{ before, after string }{
+	for name, c := range map[string]struct {
+		before, after string
+		fails         bool
+	}{
 		"gives up silently":      {},
 		"gives up in the middle": {before: "the first half"},
-		"answers":                {after: "cancelled"},
+		"flushes as it gives up": {after: "the first half"},
+		"answers with an error":  {after: "cancelled", fails: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			overEachProtocol(t, func(t *testing.T, start func(http.Handler) *site) {
@@ -136,14 +153,16 @@ func TestAStaleHandlersContextIsCancelledAfterTheGrace(t *testing.T) {
 					_, _ = io.Copy(w, strings.NewReader(c.before))
 					ctx, cancel := context.WithTimeout(r.Context(), time.Hour)
 					defer cancel()
-					<-ctx.Done()
+					if <-ctx.Done(); c.fails {
+						w.WriteHeader(http.StatusServiceUnavailable)
+					}
 					_, _ = io.Copy(w, strings.NewReader(c.after))
 				}))).download("/a")
 				succeed(t, guard, responseGrace)
 				require.Equal(t, responseGrace, time.Since(began))
 				body, err := stale()
-				require.Equal(t, c.after, body)
-				require.Equal(t, c.after == "", err != nil, "only an answer may look complete")
+				require.Equal(t, c.fails, err == nil, "only an error may look complete")
+				require.Equal(t, c.fails, body == "cancelled")
 			})
 		})
 	}

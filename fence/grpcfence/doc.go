@@ -10,9 +10,6 @@
 //	FailedPrecondition   a stale token; the trailer names the highest one and the resource
 //	Unavailable          the guard is closed or cannot keep its marks
 //
-// Two seconds after a higher token has arrived, the context of a running call is cancelled. The successor is admitted
-// when the handler has returned.
-//
 // # Shared locks and semaphores
 //
 // A server that installs [UnaryAccessInterceptor] and [StreamAccessInterceptor] instead can guard a call as a shared

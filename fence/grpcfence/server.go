@@ -30,14 +30,8 @@ func UnaryAccessInterceptor(guard *fence.Guard, resource AccessFunc) grpc.UnaryS
 	i := interceptor{guard, resource}
 	return func(ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 		var response any
-		// The messages are transferred before and after the operation, so the handler can only wait for its context.
-		handlerCtx, cancel := context.WithCancelCause(ctx)
-		defer cancel(nil)
-		err := i.serve(ctx, info.FullMethod, request, func() { cancel(errEnded) }, func() (err error) {
-			response, err = handler(handlerCtx, request)
-			if errors.Is(err, context.Canceled) && errors.Is(context.Cause(handlerCtx), errEnded) {
-				return errEnded
-			}
+		err := i.serve(ctx, info.FullMethod, request, false, func() (err error) {
+			response, err = handler(ctx, request)
 			return err
 		})
 		return response, encodeStale(ctx, err)
@@ -53,10 +47,8 @@ func StreamServerInterceptor(guard *fence.Guard, resource ResourceFunc) grpc.Str
 func StreamAccessInterceptor(guard *fence.Guard, resource AccessFunc) grpc.StreamServerInterceptor {
 	i := interceptor{guard, resource}
 	return func(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
-		ctx := stream.Context()
-		end := func() { endStream(ctx) }
-		err := i.serve(ctx, info.FullMethod, nil, end, func() error { return handler(server, stream) })
-		return encodeStale(ctx, err)
+		err := i.serve(stream.Context(), info.FullMethod, nil, true, func() error { return handler(server, stream) })
+		return encodeStale(stream.Context(), err)
 	}
 }
 
@@ -65,9 +57,9 @@ type interceptor struct {
 	resource AccessFunc
 }
 
-// serve runs the handler of a call, unless the guard refuses it, and calls end when the call has been stale for
-// the grace. Problems of the guard's own disk go to the owner's log, not to clients.
-func (i interceptor) serve(ctx context.Context, method string, request any, end func(), handler func() error) error {
+// serve runs the handler of a call, unless the guard refuses it. Problems of the guard's own disk go to the owner's
+// log, not to clients.
+func (i interceptor) serve(ctx context.Context, method string, request any, isStream bool, handler func() error) error {
 	name, access := i.resource(ctx, method, request)
 	admit := i.guard.Do
 	switch access {
@@ -88,11 +80,13 @@ func (i interceptor) serve(ctx context.Context, method string, request any, end 
 	}
 	ran := false
 	err = admit(ctx, name, token, func() error {
-		stop, err := i.guard.AfterStale(name, token, func() { time.AfterFunc(grace, end) })
-		if err != nil {
-			return err
+		if isStream { // the messages of a unary call are transferred before and after its operation
+			stop, err := i.guard.AfterStale(name, token, func() { endStream(ctx) })
+			if err != nil {
+				return err
+			}
+			defer stop()
 		}
-		defer stop()
 		ran = true
 		return handler()
 	})
@@ -106,17 +100,17 @@ func (i interceptor) serve(ctx context.Context, method string, request any, end 
 	return status.Error(codes.Unavailable, "the guard of this resource cannot let anybody in now")
 }
 
-// grace is the time that a stale call gets to finish. Without it, a client that is not paused would lose the response
-// to a change that has taken effect.
-const grace = 2 * time.Second
+// streamGrace is the time that a stale stream gets to finish. Without it, a client that is not paused would lose the
+// response to a change that has taken effect.
+const streamGrace = 2 * time.Second
 
-var errEnded = status.Error(codes.Aborted, "a higher fencing token has ended this call")
-
-// endStream ends a stream that is still open, so that its handler's sends and receives fail. A grpc.ServerStream has no
-// method for that, but the stream of its transport has.
+// endStream ends a stream that is still open after streamGrace, so that its handler's sends and receives fail. A
+// grpc.ServerStream has no method for that, but the stream of its transport has.
 func endStream(ctx context.Context) {
 	if stream, ok := grpc.ServerTransportStreamFromContext(ctx).(interface{ WriteStatus(*status.Status) error }); ok {
-		_ = stream.WriteStatus(status.Convert(errEnded))
+		time.AfterFunc(streamGrace, func() {
+			_ = stream.WriteStatus(status.New(codes.Aborted, "a higher fencing token has ended this stream"))
+		})
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	health "google.golang.org/grpc/health/grpc_health_v1"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 
@@ -43,20 +42,6 @@ func TestAHigherTokenEndsThePausedHoldersStream(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestAHigherTokenCancelsAUnaryCallAfterTheGrace(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		guard, began := fence.New(), time.Now()
-		time.AfterFunc(time.Second, func() { _ = guard.Do(t.Context(), "report", 35, func() error { return nil }) })
-		sent, _ := metadata.FromOutgoingContext(grpcfence.WithToken(on(t.Context(), "report"), 34))
-		intercept := grpcfence.UnaryServerInterceptor(guard, byMetadata)
-		_, err := intercept(metadata.NewIncomingContext(t.Context(), sent), nil, &grpc.UnaryServerInfo{},
-			func(ctx context.Context, _ any) (any, error) { <-ctx.Done(); return nil, ctx.Err() })
-		require.Equal(t, codes.Aborted, status.Code(err))
-		require.Equal(t, 3*time.Second, time.Since(began))
-		synctest.Wait()
-	})
 }
 
 // openStream opens a stream with the token 34, whose handler repeats step until that fails.
