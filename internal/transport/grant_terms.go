@@ -24,8 +24,8 @@ func callsWithTerm(request protoreflect.MessageDescriptor, name, value string) s
 	switch request.Name() {
 	case "AcquireRequest", "AcquireStrictRequest", "HoldRequest", "HoldBatchRequest", "OpenSessionRequest",
 		"DetachSessionRequest":
-		if !defaultValue.MatchString(value) {
-			return grantTerms[normalizedName(name)]
+		if calls := grantTerms[normalizedName(name)]; calls != "" && !defaultValue.MatchString(value) {
+			return calls
 		}
 	}
 	return ""

@@ -74,7 +74,8 @@ func answerOrRelay[Response proto.Message](ctx context.Context, c *Clients, call
 	if err == nil || c.relay == nil || isRelayed(ctx) || call.traits.Path == api.LocalPath {
 		return response, err
 	}
-	if isHold(request) && c.isUnformed() { // a search would outlast the client's timeout, and so hide the cause
+	// A search would outlast the client's timeout, and so hide the cause.
+	if first == nil && isHold(request) && c.isUnformed() {
 		return response, err
 	}
 	search := leaderSearch{leadersearch.New(request), c, call.message, unsequencedIn(ctx), time.Now()}
