@@ -77,7 +77,7 @@ func TestAFileThatMayLeadToAnotherClusterIsRefused(t *testing.T) {
 	t.Parallel()
 	for content, isRefused := range map[string]bool{
 		"": true, " \n# comment\n": true, "{}": true, "endpoints:\ntimeout: 5s": true, "endpoints: b:1": true,
-		"timeout: 5s": false, "data: x": false, "endpoints: a:1,b:1": false,
+		"timeout: 5s": true, "endpoints: a:1,b:1": false,
 	} {
 		config := clitest.Configuration(t, content)
 		written := companion.Settings{Endpoints: []string{"a:1"}}
@@ -93,6 +93,8 @@ func TestAFileThatMayLeadToAnotherClusterIsRefused(t *testing.T) {
 		require.True(t, accepts("status"), content)
 		require.True(t, accepts("acquire a --endpoints c:1"), content)
 		require.True(t, accepts("acquire a", "LOCKD_ENDPOINTS=c:1"), content)
+		require.NoError(t, os.Remove(companion.PathOf(config)))
+		require.Equal(t, strings.HasPrefix(content, "endpoints: ") || content == "timeout: 5s", accepts("acquire a"), content)
 	}
 }
 

@@ -62,10 +62,14 @@ func (s *source) checkCluster(command *cobra.Command) (warnings []string, err er
 }
 
 // lacksEndpoints reports whether the file or its list of endpoints is empty, as after a failed download or a template
-// without values. A file with other settings alone, such as a member's, relies on the default endpoints.
+// without values, or whether only its companion has endpoints. Any other file without that key, such as a member's,
+// relies on the default endpoints.
 func (s *source) lacksEndpoints() bool {
-	_, listed := s.keys["endpoints"]
-	return s.file != "" && (len(s.keys) == 0 || listed && len(addresslist.Split(s.text("endpoints"))) == 0)
+	if s.file == "" || len(addresslist.Split(s.text("endpoints"))) > 0 {
+		return false
+	}
+	written, err := companion.Read(companion.PathOf(s.file))
+	return len(s.keys) == 0 || s.keys["endpoints"] != nil || err == nil && len(written.Endpoints) > 0
 }
 
 // outdatedCompanion describes a companion with other endpoints, which the libraries can't notice themselves. If the two
