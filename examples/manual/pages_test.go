@@ -52,7 +52,8 @@ func testFencing(t *testing.T, c cluster) {
 func testObjects(t *testing.T, c cluster) {
 	server := s3test.Fake(t)
 	server.Bucket(t, "documents")
-	p := setUp(t, c, "s3.md")
+	// The SDK has a release on most days, whose modules reach a module proxy at different times.
+	p := setUp(t, c, "s3.md", "go mod tidy", "go get github.com/aws/aws-sdk-go-v2/config@v1.34.9 && go mod tidy")
 	p.environment = awsEnvironment(server)
 	require.Equal(t, "one more line\n", p.output(t))
 	require.Equal(t, "one more line\none more line\n", p.output(t))
@@ -130,10 +131,10 @@ type program struct {
 }
 
 // setUp saves the first program of a page beside a link to this tree, and runs the page's commands except the last.
-// addresses are pairs of another address in the program, and what replaces it.
-func setUp(t *testing.T, c cluster, page string, addresses ...string) *program {
-	text := readPage(t, "docs/use/"+page)
-	source := strings.NewReplacer(addresses...).Replace(c.localize(firstBlock(t, text, "go")))
+// replacements are pairs of a text in the page, such as another address, and what replaces it.
+func setUp(t *testing.T, c cluster, page string, replacements ...string) *program {
+	text := strings.NewReplacer(replacements...).Replace(readPage(t, "docs/use/"+page))
+	source := c.localize(firstBlock(t, text, "go"))
 	require.NotRegexp(t, othersServers, source)
 
 	home := t.TempDir()
