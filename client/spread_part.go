@@ -5,24 +5,19 @@ import (
 	"errors"
 	"time"
 
+	"lockd/internal/session/shares"
 	"lockd/internal/sys/backoff"
 )
 
-// maxFailing is for how long a part's work may fail under one token. A resource that has seen a higher token would
-// refuse that one for ever.
-const maxFailing = time.Minute
-
-var workBackoff = backoff.Exponential{First: time.Second, Max: 30 * time.Second}
-
 // hold calls work under a part's lock, and unlocks when the part has been told to stop and work has returned, or when
-// work has failed for too long. It calls ended as soon as the lock is no longer held, and tells it whether the lock was
+// work has failed too often. It calls ended as soon as the lock is no longer held, and tells it whether the lock was
 // lost.
-func (s *spreading) hold(ctx context.Context, part string, lock *Lock, ended func(lost bool)) {
+func (w *worker) hold(ctx context.Context, part string, lock *Lock, ended func(lost bool)) {
 	unlocked, gaveUp := make(chan struct{}), make(chan struct{})
-	s.working.Go(func() {
+	w.working.Go(func() {
 		defer close(unlocked)
 		_ = during(ctx, lock, func(ctx context.Context) error { // a lost lock stops only this part
-			if s.keepWorking(ctx, part); ctx.Err() == nil {
+			if w.keepWorking(ctx, part); ctx.Err() == nil {
 				close(gaveUp)
 			}
 			return nil
@@ -33,42 +28,48 @@ func (s *spreading) hold(ctx context.Context, part string, lock *Lock, ended fun
 	case <-lock.Context().Done():
 	}
 	lost := !isClosed(gaveUp) && (ctx.Err() == nil || errors.Is(context.Cause(ctx), ErrLost))
-	defer time.AfterFunc(s.locks.pool.ttl, func() {
-		s.logger().Warn("Spread's work has not returned one TTL after it was told to stop", "lock", lock.Name())
+	defer time.AfterFunc(w.locks.pool.ttl, func() {
+		w.logger().Warn("Spread's work has not returned one TTL after it was told to stop", "lock", lock.Name())
 	}).Stop()
 	<-lock.Context().Done()
 	ended(lost)
 	select {
 	case <-unlocked:
-	case <-time.After(s.locks.pool.ttl): // work hangs, and the part may be in no other worker's list
+	case <-time.After(w.locks.pool.ttl): // work hangs, and the part may be in no other worker's list
 		_ = lock.Unlock(ctx) // it was lost
 	}
 }
 
-// keepWorking returns when ctx is done, or when work has failed for maxFailing. A call that has lasted that long ends a
-// series of failures.
-func (s *spreading) keepWorking(ctx context.Context, part string) {
-	var failingSince time.Time
-	for retry := 0; ctx.Err() == nil; retry++ {
-		began := time.Now()
-		err := s.work(ctx, part)
-		if err != nil && failsStop(ctx, err) {
-			s.logger().Error("Spread's work has failed while it was stopping", "lock", s.lockName(part), "error", err)
-		}
-		if err == nil || ctx.Err() != nil {
-			<-ctx.Done()
+// keepWorking returns when ctx is done, or when the part must be released.
+func (w *worker) keepWorking(ctx context.Context, part string) {
+	for ctx.Err() == nil {
+		began := w.now()
+		err := w.call(ctx, part)
+		if ctx.Err() != nil {
 			return
 		}
-		if retry == 0 || time.Since(began) >= maxFailing {
-			failingSince, retry = time.Now(), 0
-		}
-		if time.Since(failingSince) >= maxFailing {
-			s.logger().Error("Spread's work has failed for a minute, so its part is released", "lock", s.lockName(part), "error", err)
+		var pause time.Duration
+		w.update(func() { pause = w.view.Failed(w.now(), part, w.now()-began) })
+		if pause == 0 {
+			w.logger().Error("Spread's work has failed, so its part is released", "lock", w.lockName(part), "error", err)
 			return
 		}
-		s.logger().Error("Spread's work has failed, and is called again", "lock", s.lockName(part), "error", err)
-		backoff.Sleep(ctx, workBackoff.Delay(backoff.From(ctx), retry))
+		w.logger().Error("Spread's work has failed, and is called again", "lock", w.lockName(part), "error", err)
+		backoff.Sleep(ctx, backoff.WithJitter(backoff.From(ctx), pause))
 	}
+}
+
+// call calls work once, and returns when that has failed, or has returned and ctx is done. Work that returns early
+// without an error must count as a success too, or it would never end a trial.
+func (w *worker) call(ctx context.Context, part string) error {
+	defer time.AfterFunc(shares.Proof, func() { w.update(func() { w.view.Worked(part) }) }).Stop()
+	err := w.work(ctx, part)
+	if err == nil {
+		<-ctx.Done()
+	} else if failsStop(ctx, err) {
+		w.logger().Error("Spread's work has failed while it was stopping", "lock", w.lockName(part), "error", err)
+	}
+	return err
 }
 
 // failsStop reports whether an error of work has spoiled an orderly stop, as a failed checkpoint does. After a loss,

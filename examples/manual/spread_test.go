@@ -79,6 +79,7 @@ func TestSpreadAmongRealWorkers(t *testing.T) {
 	token := strings.TrimSpace(string(w.members.admin("acquire", "--quiet", "--ttl", "1h", "app/shards/parts/17")))
 	require.Len(t, w.unowned(), 255)
 	require.NotContains(t, w.unowned(), "17")
+	require.Regexp(t, `^app/shards/parts/17 \S+:\d+ .*\n$`, w.young())
 	w.members.admin("release", "app/shards/parts/17", token)
 	for _, kind := range shardKinds {
 		w.step("join of "+kind, func() { w.start(kind) })
@@ -144,6 +145,13 @@ func (w *shardWorkers) unowned() []string {
 	w.program.save(w.t, "unowned.sh", firstBlock(w.t, readPage(w.t, "docs/use/spread.md"), "bash"))
 	w.program.last = "bash unowned.sh"
 	return strings.Fields(w.program.output(w.t))
+}
+
+// young runs the page's command that lists the parts which may be failing.
+func (w *shardWorkers) young() string {
+	_, section, _ := strings.Cut(readPage(w.t, "docs/use/spread.md"), "is never held for three minutes")
+	w.program.last = firstBlock(w.t, section, "bash")
+	return w.program.output(w.t)
 }
 
 // refuseWrites counts in a sequence, because the exception would roll back any other change.

@@ -28,13 +28,12 @@ def spread(
     part's lock is released only then. If `work` returns earlier, the worker keeps the part. The call outlives outages,
     and ends only after all calls of `work` have returned. `Lock` describes the other arguments.
 
-    If `work` raises an Exception, the worker logs it, keeps the lock, and calls `work` again with a backoff of 1 to
-    30 s. After a minute of failures, it releases the part and asks for it again, so that the part gets a new token.
+    If `work` raises an Exception, the worker logs it, keeps the lock, and calls `work` again with backoff. At the
+    fifth failure in a row, it releases the part, and lets the other workers go first.
 
-    `parts` has up to 100,000 names. It may be a function, which is called on a thread at the start and then once in
-    each TTL, and may return an empty list. After a later call has failed or returned an invalid list, the worker logs
-    the error, and keeps its last list. A part that stays free, for example because the workers have different lists, is
-    taken within about 2 s by a worker that lists it.
+    `parts` has up to 100,000 names, and a repeated one counts once. It may be a function, which is called on a thread
+    at the start and then once in each TTL. That may return no parts, and a name that no lock can have is logged and
+    skipped. After a later call has failed, the worker logs the error, and keeps its last list.
 
     Raises:
         Denied: the client has no right to take or to watch the group's locks.

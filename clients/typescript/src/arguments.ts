@@ -107,26 +107,36 @@ export function checkSpread(group: string, parts: Parts, work: PartWork, options
   checkFunction("the work of spread", work);
   const { ttlMs } = checkRequest(seatName(group), { ttlMs: options.ttlMs, signal: options.signal }, "");
   if (typeof parts === "function") return { group, parts, work, ttlMs };
-  const list = checkParts(group, parts);
+  const { parts: list, invalid } = checkParts(group, parts);
+  if (invalid.length > 0) throw invalid[0];
   if (list.length === 0) throw new RangeError("lockd: the list of parts is empty");
   return { group, parts: list, work, ttlMs };
 }
 
-/** Returns a copy of the list. An invalid part refuses all, or only the worker that is dealt that part would fail. */
-export function checkParts(group: string, given: unknown): string[] {
+/** Treats the list as a set. Returns its valid names, and an error for each other one. */
+export function checkParts(group: string, given: unknown): { parts: string[]; invalid: unknown[] } {
   if (!Array.isArray(given)) throw wrongType("the parts", "an array", given);
-  if (given.length > MAX_PARTS) {
-    throw new RangeError(`lockd: a group has at most ${MAX_PARTS} parts, not ${given.length}`);
-  }
-  const parts = new Set<string>();
+  const [parts, invalid] = [new Set<string>(), [] as unknown[]];
   for (const [index, part] of given.entries()) {
-    if (typeof part !== "string") throw wrongType(`the part at index ${index}`, "a string", part);
-    if (part === "") throw new LockError("refused", `the part at index ${index} is empty`);
-    if (parts.has(part)) throw new LockError("refused", `the list has the part ${JSON.stringify(part)} more than once`);
-    checkLabel(`the lock name of the part ${JSON.stringify(part)}`, partName(group, part));
-    parts.add(part);
+    try {
+      parts.add(checkPart(group, part, index));
+    } catch (error) {
+      invalid.push(error);
+    }
+    if (parts.size + invalid.length > MAX_PARTS) {
+      throw new RangeError(`lockd: a group has at most ${MAX_PARTS} parts, not ${given.length}`);
+    }
   }
-  return [...parts];
+  const hasWrongType = given.length > 0 && !given.some((part) => part === null || typeof part === "string");
+  if (hasWrongType) throw invalid[0]; // such as a query's rows in place of their names
+  return { parts: [...parts], invalid };
+}
+
+function checkPart(group: string, part: unknown, index: number): string {
+  if (typeof part !== "string") throw wrongType(`the part at index ${index}`, "a string", part);
+  if (part === "") throw new LockError("refused", `the part at index ${index} is empty`);
+  checkLabel(`the lock name of the part ${JSON.stringify(part)}`, partName(group, part));
+  return part;
 }
 
 export function checkWatch(prefix: unknown, options: WatchOptions): void {

@@ -5,6 +5,9 @@
 // none is blocked. Otherwise parts stay free, and a worker that lists them adopts them, beyond its share. If it stopped
 // them like others, they would be free again. So it gives an adopted part up only when a worker that lacks parts queues
 // for it. Each such move brings both workers nearer to their shares, so the group comes to rest.
+//
+// A worker whose work fails is last in line for parts, so the others adopt them. It finds out by trials that it is
+// healed. The Go package internal/session/shares has the reason for each clause.
 
 /**
  * Limits a worker's unanswered tries. Others can't see them, so each may collide with one of theirs. It also limits the
@@ -23,6 +26,13 @@ const MAX_STEPS = 4;
 const QUIET_MS = 300;
 const MAX_PATIENCE_MS = 2000;
 const PATIENCE_PER_PART_MS = 1;
+
+/** The number of failures in a row at which a worker gives a part up. */
+export const STRIKES = 5;
+// A worker that has failed is last in line for a free part. All of these waits are longer than an adoption's.
+const SHY_IF_GAVE_UP_MS = 2500;
+const SHY_IF_HELD_LAST_MS = 3500;
+const SHY_IF_SICK_MS = 4500;
 
 /** A part that the worker holds or has asked for. */
 export interface Claim {
@@ -60,6 +70,18 @@ export interface Situation {
   takenSince(part: string): number;
   /** The time since another worker has last taken a part without adopting it. */
   quietMs: number;
+  /** The part is free, and this worker was the last to hold it. */
+  heldLast(part: string): boolean;
+}
+
+/** What a worker knows of its failures when it decides. */
+export interface Health {
+  /** In a row, of the parts that it holds or has given up. */
+  failures: ReadonlyMap<string, number>;
+  /** It may queue for a part on the trial with this number, unless that is 0. */
+  trial: number;
+  /** It may take a free part on trial. */
+  freeTrial: boolean;
 }
 
 export interface Decision {
@@ -73,11 +95,28 @@ export interface Decision {
   queue: string[];
   /** When to decide again even if nothing changes, or 0 for never. */
   againMs: number;
+  /** The part that it asks for on trial. */
+  trial?: string;
 }
 
-/** Returns what a worker must do. It depends on nothing but the situation, and does not change that. */
-export function decide(situation: Situation): Decision {
-  return new Deciding(situation).run();
+/**
+ * Returns what a worker must do. It depends on nothing but its arguments, and does not change them. If a trial is due
+ * and the worker asks for nothing else, it asks for one part that it is shy of.
+ */
+export function decide(situation: Situation, { failures, trial, freeTrial }: Health): Decision {
+  const decision = new Deciding(situation, failures, false).run();
+  const ways = ["queue", "take", "adopt"] as const;
+  if (!(trial || freeTrial) || ways.some((way) => decision[way].length > 0)) return decision;
+  const bold = new Deciding(situation, failures, true).run();
+  const way = ways.find((way) => (way === "queue" ? trial : freeTrial) && bold[way].length > 0);
+  if (!way) return decision;
+  const part = bold[way][Math.max(0, trial - 1) % bold[way].length]; // not always the same, which may fail everywhere
+  return { ...decision, [way]: [part], trial: part };
+}
+
+/** Makes the next decision due in `ms` at the latest, if that is in the future. */
+export function againIn(decision: Decision, ms: number): void {
+  if (ms > 0) decision.againMs = Math.min(decision.againMs || ms, ms);
 }
 
 /** A decision in progress. */
@@ -85,16 +124,25 @@ class Deciding {
   readonly #decision: Decision = { stop: [], take: [], adopt: [], queue: [], againMs: 0 };
   /** The worker's own parts, and those that the decision asks for. */
   readonly #claimed = new Set<string>();
-  /** The indexes of the parts that are not taken. */
+  /** The indexes of the parts that are not taken, except those that the worker is still shy of. */
   readonly #free: number[] = [];
   /** The parts that other workers have adopted, each with its holder's rank. */
   readonly #adopted: { part: string; holder: number }[] = [];
   /** By rank, how many parts a worker holds beyond its share. It is negative if the worker lacks some. */
   readonly #surplus: number[];
   readonly #ranks: Map<bigint | undefined, number>;
+  /** All of the worker's parts fail. One part says nothing about a worker. */
+  readonly #isSick: boolean;
   #triesLeft = WINDOW;
 
-  constructor(private readonly situation: Situation) {
+  /** A bold decision looks for a part to take on trial. */
+  constructor(
+    private readonly situation: Situation,
+    private readonly failures: Health["failures"],
+    private readonly isBold: boolean,
+  ) {
+    const works = ({ part, stage }: Claim) => stage === "held" && !failures.has(part);
+    this.#isSick = failures.size > 1 && !situation.mine.some(works);
     this.#ranks = new Map(situation.seats.map((seat, rank) => [seat, rank]));
     this.#surplus = situation.seats.map((_, rank) => -this.#share(rank));
   }
@@ -118,11 +166,27 @@ class Deciding {
     this.situation.parts.forEach((part, index) => {
       const taken = this.situation.taken.get(part);
       const holder = taken && this.#ranks.get(taken.seat);
-      if (!taken) this.#free.push(index);
+      if (!taken) this.#noteFree(part, index);
       if (holder === undefined) return;
       this.#surplus[holder]++;
       if (taken?.adopted && holder !== this.situation.rank) this.#adopted.push({ part, holder });
     });
+  }
+
+  #noteFree(part: string, index: number): void {
+    const shyMs = this.#shyMs(part);
+    const waitMs = shyMs && shyMs - this.situation.freeMs(part);
+    if (waitMs > 0) againIn(this.#decision, waitMs);
+    else this.#free.push(index);
+  }
+
+  /** Returns for how long a part must have been free. Unless that is 0, the worker does not queue for the part. */
+  #shyMs(part: string): number {
+    const gaveUp = (this.failures.get(part) ?? 0) >= STRIKES;
+    if (gaveUp && this.situation.heldLast(part)) return SHY_IF_HELD_LAST_MS;
+    if (this.isBold) return 0;
+    if (this.#isSick) return SHY_IF_SICK_MS;
+    return gaveUp ? SHY_IF_GAVE_UP_MS : 0;
   }
 
   /** Returns the rank of the part's holder, or undefined if that is not known. */
@@ -192,7 +256,7 @@ class Deciding {
       const index = this.#free[(first + i) % this.#free.length];
       if (!this.#mayAsk(parts[index])) continue;
       const waitMs = this.#untilAdoption(index);
-      if (waitMs > 0) this.#decision.againMs = Math.min(this.#decision.againMs || waitMs, waitMs);
+      if (waitMs > 0) againIn(this.#decision, waitMs);
       else this.#decision.adopt.push(parts[index]);
     }
   }
@@ -244,7 +308,7 @@ class Deciding {
     const open: { part: string; holder: number }[] = [];
     for (const { part, holder } of this.#adopted) {
       if (isAwaited(part) || this.#claimed.has(part)) spare[holder]--;
-      else if (!isResting(part)) open.push({ part, holder });
+      else if (!isResting(part) && !this.#shyMs(part)) open.push({ part, holder });
     }
     return open.filter(({ holder }) => spare[holder]-- > 0).map(({ part }) => part);
   }

@@ -1,7 +1,8 @@
 // What a worker of `spread` knows of its group. Workers in other languages and releases share a group with this one, so
 // the names, the number of seats and the values of the locks must not change.
 
-import { type Claim, type Decision, decide, type Taken } from "./spread-rule.js";
+import { FailureRecord } from "./spread-record.js";
+import type { Claim, Decision, Taken } from "./spread-rule.js";
 import type { WatchEvent } from "./types.js";
 
 export const SEATS = 10_000;
@@ -30,13 +31,14 @@ const frees = ({ kind, kept }: WatchEvent) => kind === "freed" || (kind === "end
 
 /** What a watch has told the worker at one seat. It may lag: only the locks keep two workers apart. */
 export class View {
+  readonly record = new FailureRecord();
   readonly #seats = new Set<bigint>();
   readonly #taken = new Map<string, Taken>();
   /** The places of the waiters, by part. */
   readonly #waiters = new Map<string, Set<bigint>>();
   #parts: readonly string[] = [];
-  /** For each listed part, when it was listed or last became free, and `#takes` at that time. */
-  #since = new Map<string, { at: number; takes: number }>();
+  /** For each listed part, when it was listed or last became free, `#takes` then, and whether this worker held it. */
+  #since = new Map<string, { at: number; takes: number; wasMine?: boolean }>();
   /** When another worker has last taken a part without adopting it. */
   #tookAt = -Infinity;
   /** How often other workers have done so. */
@@ -53,6 +55,7 @@ export class View {
   list(now: number, parts: readonly string[]): void {
     this.#parts = parts;
     this.#since = new Map(parts.map((part) => [part, this.#since.get(part) ?? { at: now, takes: this.#takes }]));
+    this.record.keepOnly((part) => this.#since.has(part));
   }
 
   apply(now: number, event: WatchEvent): void {
@@ -70,7 +73,7 @@ export class View {
     const againMs = this.#syncedAt + Math.min(GATHER_STEP_MS * this.#seats.size, MAX_GATHER_MS) - now;
     if (againMs > 0 && this.#taken.size === 0) return { stop: [], take: [], adopt: [], queue: [], againMs };
     const seats = [...this.#seats].sort((a, b) => (a < b ? -1 : 1));
-    return decide({
+    return this.record.decide(now, {
       parts: this.#parts,
       seats,
       rank: seats.indexOf(this.seat),
@@ -82,6 +85,7 @@ export class View {
       freeMs: (part) => now - (this.#since.get(part)?.at ?? now),
       takenSince: (part) => this.#takes - (this.#since.get(part)?.takes ?? this.#takes),
       quietMs: now - this.#tookAt,
+      heldLast: (part) => !this.#taken.has(part) && Boolean(this.#since.get(part)?.wasMine),
     });
   }
 
@@ -119,8 +123,10 @@ export class View {
   }
 
   #free(now: number, part: string): void {
+    const wasMine = this.#taken.get(part)?.seat === this.seat;
     this.#taken.delete(part);
-    if (this.#since.has(part)) this.#since.set(part, { at: now, takes: this.#takes });
+    this.record.freed(part);
+    if (this.#since.has(part)) this.#since.set(part, { at: now, takes: this.#takes, wasMine });
   }
 
   #addWaiter(part: string, place: bigint): void {

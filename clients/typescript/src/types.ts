@@ -117,9 +117,10 @@ export type LockSet = Omit<Lock, "token"> & {
 export type Work<Result, Held = Grant> = (lock: Readonly<Held>) => Result | PromiseLike<Result>;
 
 /**
- * The parts of `spread`: up to 100,000 distinct names. A function is called at the start and then once in each TTL, and
- * may return no parts. If its first call fails or returns an invalid list, `spread` rejects with that error. After a
- * later failure, the worker logs the error and keeps its last list. `spread` ends without waiting for the function.
+ * The parts of `spread`: up to 100,000 names, of which a repeated one counts once. A function is called at the start
+ * and then once in each TTL. It may return no parts, and a name that no lock can have is logged and skipped. If its
+ * first call fails, `spread` rejects with that error. After a later failure, the worker logs the error and keeps its
+ * last list. `spread` ends without waiting for the function.
  */
 export type Parts = readonly string[] | (() => readonly string[] | PromiseLike<readonly string[]>);
 
@@ -127,7 +128,7 @@ export type Parts = readonly string[] | (() => readonly string[] | PromiseLike<r
  * What `spread` runs for each part that this worker gets. `signal` aborts when the work must stop.
  *
  * If it returns earlier, the worker keeps the part. If it fails, the worker logs the error, keeps the lock, and calls
- * it again with a backoff of 1 s to 30 s. After a minute of failures, it releases the part and asks for it again.
+ * it again with backoff. At the fifth failure in a row, it releases the part, and lets the other workers go first.
  */
 export type PartWork = (part: string, lock: Readonly<Lock>, signal: AbortSignal) => unknown;
 

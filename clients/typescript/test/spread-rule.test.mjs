@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { FailureRecord } from "../dist/spread-record.js";
 import { decide } from "../dist/spread-rule.js";
 import { View } from "../dist/spread-view.js";
 import { keepWorking } from "../dist/spread-work.js";
@@ -24,12 +25,15 @@ function situationOf(vector) {
     freeMs: (part) => freeMs[part] ?? 0,
     takenSince: (part) => vector.takenSince?.[part] ?? 0,
     quietMs: vector.quietMs ?? 0,
+    heldLast: (part) => vector.heldLast?.includes(part),
   };
 }
 
 for (const vector of JSON.parse(readFileSync(new URL("../../vectors-spread.json", import.meta.url)))) {
-  const { stop = [], take = [], adopt = [], queue = [], againMs = 0 } = vector;
-  test(vector.name, () => assert.deepEqual(decide(situationOf(vector)), { stop, take, adopt, queue, againMs }));
+  const { stop = [], take = [], adopt = [], queue = [], againMs = 0, failures = {}, trial = 0, freeTrial } = vector;
+  const health = { failures: new Map(Object.entries(failures)), trial, freeTrial };
+  const expected = { stop, take, adopt, queue, againMs, ...(vector.onTrial && { trial: vector.onTrial }) };
+  test(vector.name, () => assert.deepEqual(decide(situationOf(vector), health), expected));
 }
 
 function viewOf(seat, parts) {
@@ -37,6 +41,7 @@ function viewOf(seat, parts) {
   view.list(0, parts);
   return {
     apply: (kind, name = "", fields = {}, now = 0) => view.apply(now, { kind, name, token: 0n, value: "", ...fields }),
+    record: view.record,
     decideAt: (now, mine = []) => view.decide(now, mine, () => false),
   };
 }
@@ -113,20 +118,32 @@ async function failFor(t, random, durations = []) {
     now += ms;
   };
   const { signal } = new AbortController();
-  const task = { name: "g/parts/a", lock: { held: true }, signal, work, warn: (message) => warnings.push(message) };
+  const record = new FailureRecord();
+  const [began, failed] = [() => {}, (tookMs) => record.failed(now, "a", tookMs)];
+  const warn = (message) => warnings.push(message);
+  const task = { name: "g/parts/a", lock: { held: true }, signal, work, warn, began, failed };
   assert.equal(await keepWorking(task, { now: () => now, pause }), "failed");
-  assert.match(warnings.at(-1), /g\/parts\/a has failed for a minute, so its part is released: no database$/);
+  assert.match(warnings.at(-1), /g\/parts\/a has failed, so its part is released: no database$/);
   return pauses;
 }
 
-test("the backoff doubles up to 30 s, and a minute of failures gives the part up", async (t) => {
-  assert.deepEqual(await failFor(t, 0), [1, 2, 4, 8, 16, 30]);
+test("the backoff doubles, and the fifth failure gives the part up", async (t) => {
+  assert.deepEqual(await failFor(t, 0), [1, 2, 4, 8]);
 });
 
-test("the jitter takes off up to half of the backoff", async (t) => {
-  assert.deepEqual(await failFor(t, 1), [0.5, 1, 2, 4, 8, 15, 15, 15]);
+test("the jitter takes off up to half of the backoff, and the time of the call counts", async (t) => {
+  assert.deepEqual(await failFor(t, 1, [0, 0, 60_000, 2000]), [0.5, 1, 0.5, 3]);
 });
 
-test("a call that has lasted a minute ends a series of failures", async (t) => {
-  assert.deepEqual(await failFor(t, 0, [0, 0, 60_000]), [1, 2, 1, 2, 4, 8, 16, 30]);
+test("a worker that has given its parts up tries one after growing pauses, until that one works", () => {
+  const { apply, decideAt, record } = viewOf(2n, ["a", "b", "c", "d"]);
+  for (const token of [1n, 2n]) apply("present", "g/workers", { token });
+  for (const part of "abcd") apply("present", `g/parts/${part}`, { token: 3n, value: "1 adopted" });
+  apply("synced");
+  for (const part of "ab".repeat(5)) record.failed(0, part, 0);
+  const queued = (seconds) => decideAt(1000 * seconds).queue.length;
+  assert.deepEqual([59, 60, 179, 180, 419, 420].map(queued), [0, 1, 0, 1, 0, 1]);
+  assert.equal(record.failed(0, "a", 0), 0, "the first failure releases a part on trial");
+  record.worked("b");
+  assert.equal(queued(421), 2);
 });

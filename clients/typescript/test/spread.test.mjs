@@ -123,18 +123,19 @@ test("a part that only one worker lists gets an owner, and is handed back when t
   await Promise.all([first.leave(), second.leave()]);
 });
 
-test("the worker follows its list, and keeps the last one after an error or an invalid list", async (t) => {
+test("the worker follows its list, and keeps the last one after an error, and skips bad rows", async (t) => {
   const { calls, join, until } = groupOf(t, "changing");
   let list = async () => ["a", "b"];
   const worker = join(undefined, () => list());
   await until(() => partsOf(worker) === "a,b");
   list = () => Promise.reject(new Error("no database"));
   await until(() => worker.warned(/parts of changing, and keeps the last list: no database/).length);
-  list = () => ["c", "c"];
-  await until(() => worker.warned(/keeps the last list: .*more than once/).length);
+  list = () => [{ name: "c" }];
+  await until(() => worker.warned(/keeps the last list: .*must be a string/).length);
   assert.equal(partsOf(worker), "a,b");
-  list = () => ["b", "c"];
+  list = () => ["b", null, "c", "b", "", "d\n"];
   await until(() => partsOf(worker) === "b,c");
+  assert.equal(worker.warned(/skips 3 parts of changing, first because .*index 1/).length, 1);
   assert.equal(calls.length, 3);
   await worker.leave();
 });
@@ -158,6 +159,18 @@ test("work that fails is logged and called again under the same lock, and the ot
   assert.match(warning, /^lockd: the work of error\/parts\/a has failed, and is called again: no database\n.*\n +at /);
   assert.deepEqual(others, []);
   await worker.leave();
+});
+
+test("the parts of a broken worker move to a healthy one", async (t) => {
+  t.mock.method(Math, "random", () => 1.98); // the jitter leaves a hundredth of the backoff
+  const { join, shares } = groupOf(t, "broken", numbers(4));
+  const healthy = join();
+  await shares([healthy], [4]);
+  const broken = join(() => Promise.reject(new Error("no credentials")));
+  await shares([healthy], [2]);
+  await shares([healthy], [4]);
+  assert.equal(broken.warned(/so its part is released/).length, 2);
+  await Promise.all([broken.leave(), healthy.leave()]);
 });
 
 test("at the end the seat is released first, and a part stays locked until its work returns", async (t) => {
@@ -373,7 +386,6 @@ test("wrong arguments are refused before any request", async (t) => {
     [/no database/, "g", () => Promise.reject(new Error("no database"))],
     [/the part at index 1 is empty/, "g", ["a", ""]],
     [/the part at index 0 must be a string, not number/, "g", [7]],
-    [/the part "a" more than once/, "g", ["a", "b", "a"]],
     [/the part "x+" has 256 bytes/, "g", ["x".repeat(248)]],
     [/the part "a\\n" has a control character/, "g", ["a\n"]],
     [/ttlMs is 1,/, "g", ["a"], { ttlMs: 1 }],

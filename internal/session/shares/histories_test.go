@@ -170,3 +170,16 @@ func TestManyFreePartsAreAdoptedQuicklyAndWithFewCollisions(t *testing.T) {
 		require.Less(t, g.requests, 2*size)
 	}
 }
+
+// Each decision looks at all parts, so a start is linear only if a longer list needs no more decisions.
+func TestALongerListNeedsNoMoreDecisions(t *testing.T) {
+	for _, size := range []int{5000, 100_000} {
+		view := shares.NewView(1)
+		view.List(0, numbered(0, size))
+		view.Seated(1, true)
+		view.Synced(0)
+		taken := view.Decide(time.Second, nil, func(string) bool { return false }).Take
+		require.Equal(t, 9, size/len(taken), size)
+		require.Equal(t, time.Duration(size)*4*time.Microsecond, view.Pause(), size)
+	}
+}

@@ -43,11 +43,14 @@ func (b Exponential) Ceiling(retry int) time.Duration {
 	return min(delay, b.Max)
 }
 
-// Delay returns the wait before a retry. The jitter takes off up to half of the ceiling, so that clients which failed
-// together don't retry together.
+// Delay returns the wait before a retry.
 func (b Exponential) Delay(e Environment, retry int) time.Duration {
-	delay := b.Ceiling(retry)
-	return delay - time.Duration(e.Below(int64(delay/2)+1))
+	return WithJitter(e, b.Ceiling(retry))
+}
+
+// WithJitter takes off up to half of a wait, so that clients which failed together don't retry together.
+func WithJitter(e Environment, ceiling time.Duration) time.Duration {
+	return ceiling - time.Duration(e.Below(int64(ceiling/2)+1))
 }
 
 // Sleep waits for the duration, and reports whether ctx has outlasted it.
