@@ -62,7 +62,7 @@ func (w *worker) keepWorking(ctx context.Context, part string) {
 // call calls work once, and returns when that has failed, or has returned and ctx is done. Work that returns early
 // without an error must count as a success too, or it would never end a trial.
 func (w *worker) call(ctx context.Context, part string) error {
-	defer time.AfterFunc(shares.Proof, func() { w.update(func() { w.view.Worked(part) }) }).Stop()
+	defer time.AfterFunc(shares.Proof, func() { w.noteSuccess(ctx, part) }).Stop()
 	err := w.work(ctx, part)
 	if err == nil {
 		<-ctx.Done()
@@ -70,6 +70,15 @@ func (w *worker) call(ctx context.Context, part string) error {
 		w.logger().Error("Spread's work has failed while it was stopping", "lock", w.lockName(part), "error", err)
 	}
 	return err
+}
+
+// noteSuccess ignores a call that hangs after it was told to stop, because the record may be about a later grant.
+func (w *worker) noteSuccess(ctx context.Context, part string) {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	if ctx.Err() == nil && w.view.Worked(part) {
+		wakeUp(w.changed)
+	}
 }
 
 // failsStop reports whether an error of work has spoiled an orderly stop, as a failed checkpoint does. After a loss,

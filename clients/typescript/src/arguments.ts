@@ -127,8 +127,7 @@ export function checkParts(group: string, given: unknown): { parts: string[]; in
       throw new RangeError(`lockd: a group has at most ${MAX_PARTS} parts, not ${given.length}`);
     }
   }
-  const hasWrongType = given.length > 0 && !given.some((part) => part === null || typeof part === "string");
-  if (hasWrongType) throw invalid[0]; // such as a query's rows in place of their names
+  if (invalid.length > 0 && parts.size === 0) throw invalid[0]; // the query is wrong, not one of its rows
   return { parts: [...parts], invalid };
 }
 

@@ -26,26 +26,17 @@ export class FailureRecord {
     return 0;
   }
 
-  /** Notes that a call has not failed within PROOF_MS. If the worker had given that part up, it counts as healed. */
-  worked(part: string): void {
-    if (this.#gaveUp(part)) {
-      this.#failures.clear();
-      this.#trials = undefined;
-    }
+  /** Notes that a call has not failed within PROOF_MS, and returns whether that changes the record. */
+  worked(part: string): boolean {
+    const count = this.#failures.get(part) ?? 0;
+    if (count >= STRIKES) this.#failures.clear(); // it had given the part up, so it counts as healed
     this.#failures.delete(part);
-  }
-
-  /** The worker will never see this part work, so a count of its failures would stay for ever. */
-  freed(part: string): void {
-    if (!this.#gaveUp(part)) this.#failures.delete(part);
-  }
-
-  keepOnly(isListed: (part: string) => boolean): void {
-    for (const part of this.#failures.keys()) if (!isListed(part)) this.#failures.delete(part);
+    return count > 0;
   }
 
   /** Applies the rule, and notes a trial. */
   decide(now: number, situation: Situation): Decision {
+    this.#prune(situation);
     const [failures, trials] = [this.#failures, this.#trials];
     if (!trials) return decide(situation, { failures, trial: 0, freeTrial: false });
     const trial = now >= trials.queueAt ? trials.count + 1 : 0;
@@ -59,7 +50,12 @@ export class FailureRecord {
     return decision;
   }
 
-  #gaveUp(part: string): boolean {
-    return (this.#failures.get(part) ?? 0) >= STRIKES;
+  /** The worker will never see a part work that has gone, so that part would keep it sick for ever. */
+  #prune({ mine, isListed }: Situation): void {
+    const claimed = new Set(this.#failures.size > 0 ? mine.map(({ part }) => part) : []);
+    for (const [part, count] of this.#failures) {
+      if (!isListed(part) || (count < STRIKES && !claimed.has(part))) this.#failures.delete(part);
+    }
+    if (this.#failures.size === 0) this.#trials = undefined;
   }
 }

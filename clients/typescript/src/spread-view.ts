@@ -55,7 +55,6 @@ export class View {
   list(now: number, parts: readonly string[]): void {
     this.#parts = parts;
     this.#since = new Map(parts.map((part) => [part, this.#since.get(part) ?? { at: now, takes: this.#takes }]));
-    this.record.keepOnly((part) => this.#since.has(part));
   }
 
   apply(now: number, event: WatchEvent): void {
@@ -125,7 +124,6 @@ export class View {
   #free(now: number, part: string): void {
     const wasMine = this.#taken.get(part)?.seat === this.seat;
     this.#taken.delete(part);
-    this.record.freed(part);
     if (this.#since.has(part)) this.#since.set(part, { at: now, takes: this.#takes, wasMine });
   }
 

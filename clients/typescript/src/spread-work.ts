@@ -3,6 +3,7 @@
 import { steady } from "./clock.js";
 import { messageOf } from "./errors.js";
 import { pause } from "./signals.js";
+import { PROOF_MS } from "./spread-record.js";
 import type { Lock } from "./types.js";
 
 /** The work of one part under one grant. */
@@ -32,10 +33,11 @@ export async function keepWorking(task: Task, clock = { now: steady, pause }): P
         task.warn(`the work of ${task.name} has failed while it was stopping: ${messageOf(error)}`);
       }
       if (mustStop()) break;
-      const backoffMs = task.failed(clock.now() - began);
+      const tookMs = clock.now() - began;
+      const backoffMs = task.failed(tookMs);
       const outcome = backoffMs ? "and is called again" : "so its part is released";
       const { stack } = Object(error);
-      const trace = isFirst && typeof stack === "string" ? `\n${stack}` : "";
+      const trace = (isFirst || tookMs >= PROOF_MS) && typeof stack === "string" ? `\n${stack}` : "";
       task.warn(`the work of ${task.name} has failed, ${outcome}: ${messageOf(error)}${trace}`);
       if (!backoffMs) return "failed";
       // The jitter keeps parts that have failed together from being called again together.

@@ -147,3 +147,12 @@ test("a worker that has given its parts up tries one after growing pauses, until
   record.worked("b");
   assert.equal(queued(421), 2);
 });
+
+test("the view knows the last holder, and forgets the failures of parts that have gone", () => {
+  const { apply, decideAt, record } = viewOf(1n, ["a", "b"]);
+  apply("present", "g/workers", { token: 1n });
+  apply("synced");
+  for (const kind of ["granted", "ended"]) apply(kind, "g/parts/a", { token: 2n, value: "1" });
+  for (const part of `${"ax".repeat(5)}b`) record.failed(0, part, 0);
+  assert.deepEqual(decideAt(1000), { ...nothing, take: ["b"], againMs: 2500 });
+});

@@ -2,9 +2,11 @@
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { after, test } from "node:test";
+import timers from "node:timers";
 import * as lockd from "lockd";
 import { startCluster } from "lockd/testing";
 import { decisionPauseMs, Spread } from "../dist/spread.js";
+import { FailureRecord, PROOF_MS } from "../dist/spread-record.js";
 import { View } from "../dist/spread-view.js";
 import { connect, mockMember, revoke, runProgram } from "./support.mjs";
 
@@ -171,6 +173,17 @@ test("the parts of a broken worker move to a healthy one", async (t) => {
   await shares([healthy], [4]);
   assert.equal(broken.warned(/so its part is released/).length, 2);
   await Promise.all([broken.leave(), healthy.leave()]);
+});
+
+test("only a call that has not failed is a success, even if it has returned", async (t) => {
+  const { setTimeout } = timers;
+  t.mock.method(timers, "setTimeout", (callback, ms) => setTimeout(callback, ms === PROOF_MS ? 10 : ms));
+  const worked = Promise.withResolvers();
+  const { calls, join } = groupOf(t, "proof", ["a"]);
+  t.mock.method(FailureRecord.prototype, "worked", () => worked.resolve(calls.length));
+  const worker = join(() => calls.length > 1 || Promise.reject(new Error("no database")));
+  assert.equal(await worked.promise, 2);
+  await worker.leave();
 });
 
 test("at the end the seat is released first, and a part stays locked until its work returns", async (t) => {
