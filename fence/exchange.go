@@ -33,6 +33,7 @@ type exchange struct {
 	ctx        context.Context
 	body       io.ReadCloser
 	upgrades   bool // the handler may take over the connection, as for a WebSocket
+	onlyReads  bool // by its method
 	response   response
 	handlerCtx watchedContext
 	cancel     context.CancelCauseFunc
@@ -77,7 +78,7 @@ func newExchange(w http.ResponseWriter, r *http.Request) *exchange {
 		w: w, ctx: r.Context(), body: r.Body, upgrades: mayUpgrade(r), original: r,
 		reading: r.Body != nil && r.Body != http.NoBody, unread: cmp.Or(r.ContentLength, -1),
 	}
-	x.response.x = x
+	x.response.x, x.onlyReads = x, r.Method == http.MethodGet || r.Method == http.MethodHead
 	x.handlerCtx.Context, x.cancel = context.WithCancelCause(x.ctx)
 	if r.ProtoMajor > 1 {
 		x.abandon = make(chan struct{})
@@ -140,7 +141,11 @@ func (x *exchange) expire() {
 	if x.writing {
 		x.abort()
 	}
-	x.cancel(errInterrupted)
+	// A handler that waits for a write on another server, as a proxy does, would return at the cancellation. That write
+	// could then land after the successor's.
+	if x.onlyReads || x.aborted {
+		x.cancel(errInterrupted)
+	}
 }
 
 // abort makes all input and output fail, so that the client gets no complete response. Writes need the read deadline
@@ -160,7 +165,7 @@ func (x *exchange) finish() {
 	// A handler that has given up because of its context would answer 200, or its partial response would look complete.
 	// Output after the cancellation proves nothing, because a deferred flush or a framework writes then too.
 	// If the outer context has ended as well, the connection may have gone on to later requests.
-	if x.expired && x.handlerCtx.watched.Load() && !x.response.failed && x.ctx.Err() == nil {
+	if x.expired && x.onlyReads && x.handlerCtx.watched.Load() && !x.response.failed && x.ctx.Err() == nil {
 		x.abort()
 	}
 	// An HTTP/1 server watches the connection with a read of its own. If that has timed out, it has cancelled the

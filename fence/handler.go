@@ -30,10 +30,12 @@ const (
 //	503 Service Unavailable     the guard is closed or cannot keep its marks
 //
 // A paused client does not block its successor. When a higher token is presented, reads of an unfinished request body
-// fail, and that client gets no response. Two seconds later, the request's context is cancelled, and a blocked write
-// fails. A handler that is only slow then gets two more seconds to send its response. If it has used its context, it
-// may have given up, so the client gets a complete response only with a status of 400 or more. The successor is
-// admitted when next has returned, so next must not abandon a write to another server: use context.WithoutCancel there.
+// fail, and that client gets no response. Two seconds later, a blocked write fails. A handler that is only slow then
+// gets two more seconds to send its response. The successor is admitted when next has returned.
+//
+// The context of a GET or HEAD is cancelled after those first two seconds. If next has used that context, it may have
+// given up, so the client gets a complete response only with a status of 400 or more. Other methods keep their context,
+// or next could abandon a write on another server, which would land after the successor's.
 //
 // Middleware around the guard must embed the ResponseWriter, or have an Unwrap method. The guard wraps it too, and may
 // buffer 32 KiB until next flushes or returns.

@@ -15,9 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// download starts a request with the token 34. The function that it returns reads the whole response.
-func (s *site) download(path string) func() (string, error) {
-	request, err := http.NewRequestWithContext(s.t.Context(), "GET", "http://127.0.0.1"+path, nil)
+// request starts a request with the token 34. The function that it returns reads the whole response.
+func (s *site) request(method, path string) func() (string, error) {
+	request, err := http.NewRequestWithContext(s.t.Context(), method, "http://127.0.0.1"+path, nil)
 	require.NoError(s.t, err)
 	request.Header.Set(TokenHeader, "34")
 	var response *http.Response
@@ -57,7 +57,7 @@ func TestAHigherTokenEndsARequestWhoseConnectionAcceptsNothing(t *testing.T) {
 						returned = true
 					}
 				})))
-				stale, other := s.download("/a"), s.download("/b")
+				stale, other := s.request("GET", "/a"), s.request("GET", "/b")
 				resume := s.pause()
 				succeed(t, guard, responseGrace+time.Minute)
 				require.True(t, returned, "the handler overlaps with its successor")
@@ -157,7 +157,7 @@ func TestAStaleHandlersContextIsCancelledAfterTheGrace(t *testing.T) {
 						w.WriteHeader(http.StatusServiceUnavailable)
 					}
 					_, _ = io.Copy(w, strings.NewReader(c.after))
-				}))).download("/a")
+				}))).request("GET", "/a")
 				succeed(t, guard, responseGrace)
 				require.Equal(t, responseGrace, time.Since(began))
 				body, err := stale()
@@ -166,6 +166,23 @@ func TestAStaleHandlersContextIsCancelledAfterTheGrace(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The handler stands for a proxy, whose backend goes on with a write that the proxy has stopped waiting for.
+func TestAStaleWriteKeepsItsContextAndItsResponse(t *testing.T) {
+	overEachProtocol(t, func(t *testing.T, start func(http.Handler) *site) {
+		guard, began := New(), time.Now()
+		stale := start(guard.Handler(byPath, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			select {
+			case <-r.Context().Done():
+			case <-time.After(time.Minute):
+			}
+		}))).request("PUT", "/a")
+		succeed(t, guard, time.Minute)
+		require.Equal(t, time.Minute, time.Since(began))
+		_, err := stale()
+		require.NoError(t, err)
+	})
 }
 
 func TestASlowStaleHandlersLargeResponseArrives(t *testing.T) {
@@ -177,7 +194,7 @@ func TestASlowStaleHandlersLargeResponseArrives(t *testing.T) {
 				_, _ = io.WriteString(w, part)
 			}
 			_, _ = io.WriteString(w, document[len(document)-10:])
-		}))).download("/a")
+		}))).request("GET", "/a")
 		go guard.Do(t.Context(), "/a", 35, nothing)
 		body, err := stale()
 		require.NoError(t, err)
@@ -192,7 +209,7 @@ func TestAHigherTokenEndsAnEndlessResponse(t *testing.T) {
 			for err := error(nil); err == nil; _, err = w.Write(make([]byte, smallOutput)) {
 				<-time.After(300 * time.Millisecond)
 			}
-		}))).download("/a")()
+		}))).request("GET", "/a")()
 		succeed(t, guard, 2*responseGrace+time.Second)
 	})
 }
