@@ -33,7 +33,7 @@ type exchange struct {
 	ctx        context.Context
 	body       io.ReadCloser
 	upgrades   bool // the handler may take over the connection, as for a WebSocket
-	onlyReads  bool // by its method
+	onlyReads  bool // it is a GET, a HEAD or a shared read
 	response   response
 	handlerCtx watchedContext
 	cancel     context.CancelCauseFunc
@@ -73,12 +73,12 @@ func (c *watchedContext) Err() error {
 	return err
 }
 
-func newExchange(w http.ResponseWriter, r *http.Request) *exchange {
+func newExchange(w http.ResponseWriter, r *http.Request, onlyReads bool) *exchange {
 	x := &exchange{
-		w: w, ctx: r.Context(), body: r.Body, upgrades: mayUpgrade(r), original: r,
+		w: w, ctx: r.Context(), body: r.Body, upgrades: mayUpgrade(r), onlyReads: onlyReads, original: r,
 		reading: r.Body != nil && r.Body != http.NoBody, unread: cmp.Or(r.ContentLength, -1),
 	}
-	x.response.x, x.onlyReads = x, r.Method == http.MethodGet || r.Method == http.MethodHead
+	x.response.x = x
 	x.handlerCtx.Context, x.cancel = context.WithCancelCause(x.ctx)
 	if r.ProtoMajor > 1 {
 		x.abandon = make(chan struct{})

@@ -1,7 +1,6 @@
 package fence
 
 import (
-	"context"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -34,19 +33,20 @@ const (
 // gets two more seconds to send its response. The successor is admitted when next has returned.
 //
 // The context of a GET or HEAD is cancelled after those first two seconds. If next has used that context, it may have
-// given up, so the client gets a complete response only with a status of 400 or more. Other methods keep their context,
-// or next could abandon a write on another server, which would land after the successor's.
+// given up, so the client gets a complete response only with a status of 400 or more. Other methods keep their context
+// unless their connection breaks, so next must not wait for it alone. Pass context.WithoutCancel to a write on another
+// server: if next abandoned that write, it could land after the successor's.
 //
 // Middleware around the guard must embed the ResponseWriter, or have an Unwrap method. The guard wraps it too, and may
 // buffer 32 KiB until next flushes or returns.
 func (g *Guard) Handler(resource func(*http.Request) string, next http.Handler) http.Handler {
-	return g.guardRequests(g.Do, resource, next)
+	return g.guardRequests(false, resource, next)
 }
 
 // ReadSharedHandler is Handler for requests that change nothing, which it guards as ReadShared does. Route only such
-// requests to it, and the others to a Handler of the same guard.
+// requests to it, and the others to a Handler of the same guard. It cancels a stale request of any method.
 func (g *Guard) ReadSharedHandler(resource func(*http.Request) string, next http.Handler) http.Handler {
-	return g.guardRequests(g.ReadShared, resource, next)
+	return g.guardRequests(true, resource, next)
 }
 
 // SeatHandler is Handler for the holders of a semaphore. It guards each request under the [SeatKey] of its resource and
@@ -84,10 +84,11 @@ func Seat(r *http.Request) int {
 	return int(seat)
 }
 
-// admission is Guard.Do or Guard.ReadShared.
-type admission func(ctx context.Context, resource string, token Token, operation func() error) error
-
-func (g *Guard) guardRequests(admit admission, resource func(*http.Request) string, next http.Handler) http.Handler {
+func (g *Guard) guardRequests(shared bool, resource func(*http.Request) string, next http.Handler) http.Handler {
+	admit := g.Do
+	if shared {
+		admit = g.ReadShared
+	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		values := r.Header.Values(TokenHeader)
 		if len(values) == 0 {
@@ -102,7 +103,7 @@ func (g *Guard) guardRequests(admit admission, resource func(*http.Request) stri
 			return
 		}
 		name := resource(r)
-		x := newExchange(w, r)
+		x := newExchange(w, r, shared || r.Method == http.MethodGet || r.Method == http.MethodHead)
 		defer x.finish()
 		err = admit(r.Context(), name, Token(token), func() error {
 			stop, err := g.AfterStale(name, Token(token), x.interrupt)

@@ -185,6 +185,18 @@ func TestAStaleWriteKeepsItsContextAndItsResponse(t *testing.T) {
 	})
 }
 
+func TestAStaleSharedReadOfAnyMethodIsCancelled(t *testing.T) {
+	overEachProtocol(t, func(t *testing.T, start func(http.Handler) *site) {
+		guard := New()
+		stale := start(guard.ReadSharedHandler(byPath, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			<-r.Context().Done()
+		}))).request("POST", "/a")
+		succeed(t, guard, responseGrace)
+		_, err := stale()
+		require.Error(t, err)
+	})
+}
+
 func TestASlowStaleHandlersLargeResponseArrives(t *testing.T) {
 	overEachProtocol(t, func(t *testing.T, start func(http.Handler) *site) {
 		guard, document := New(), strings.Repeat("0123456789", 100_000)

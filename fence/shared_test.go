@@ -20,6 +20,9 @@ type blocked struct {
 	result chan error
 }
 
+// admission is Guard.Do or Guard.ReadShared.
+type admission func(ctx context.Context, resource string, token Token, operation func() error) error
+
 // begin returns when the operation runs, waits or has been refused.
 func begin(ctx context.Context, admit admission, token Token) *blocked {
 	b := &blocked{end: make(chan struct{}), result: make(chan error, 1)}
