@@ -120,10 +120,10 @@ func (r *release) fetchKeys() {
 	require.NoError(r, r.lockOnce(c, "backup"))
 	require.ErrorIs(r, r.lockOnce(c, "backup-of-billing"), client.ErrDenied)
 
-	r.changeRules("access.mode=enforced", "--set="+fetchedKeys+"?again"+bearerFile+rules,
+	r.changeRules("access.mode=enforced", "--set="+fetchedKeys+"#again"+bearerFile+rules,
 		"--set-file=access.issuers[0].caBundle="+filepath.Join(r.plane.directory, "ca.pem"))
 	r.awaitRollout()
-	fetched := regexp.MustCompile(`fetched the keys.*\?again`) // the earlier keys would serve the call too
+	fetched := regexp.MustCompile(`fetched the keys.*#again`) // the earlier keys would serve the call too
 	await(r.T, "the keys are fetched with caBundle", func() bool { return fetched.MatchString(r.node.Log("lockd-1")) })
 	require.NoError(r, r.lockOnce(c, "backup"))
 }
